@@ -194,7 +194,8 @@ export const settings = {
     of: ['Automatic', 'Disabled'],
     fallback: 'Disabled',
     reloadable: true,
-    meaning: 'Whether the node compresses values of 64 bytes to 16 KiB where it saves memory.',
+    meaning:
+      'Whether the node compresses values of 64 bytes to 16 KiB, UUIDs and hexadecimal digits, where it saves memory.',
   }),
   transactions: choice({
     name: 'RDB_TRANSACTIONS',

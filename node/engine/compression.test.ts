@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
@@ -105,6 +106,66 @@ describe('compression', function () {
     expectNoLeak(harness);
   });
 
+  it('packs UUIDs and hexadecimal digits into half of their length', () => {
+    const harness = makeHarness();
+    const { engine } = harness;
+    engine.setCompression(true);
+    const digest = (index: number): string => hash('sha256', `${index}`);
+    const uuid = (index: number): string =>
+      digest(index).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
+    const forms = [
+      digest,
+      uuid,
+      (index: number) => uuid(index).toUpperCase(),
+      // These have the length of a UUID, and an odd length.
+      (index: number) => digest(index).slice(0, 36),
+      (index: number) => digest(index).slice(0, 41).toUpperCase(),
+      (index: number) => Array.from({ length: 8 }, (_, part) => digest(8 * index + part)).join(''),
+    ];
+    const textOf = (index: number): string => forms[index % forms.length]?.(index) ?? '';
+    const count = 24_000;
+    fill(harness, 0, count, textOf);
+    compressWhole(harness);
+    const { values, valueBytes, storedBytes } = engine.compressionStatistics();
+    expect(values).to.equal(count);
+    expect(storedBytes / valueBytes).to.be.at.most(0.5);
+    expectValues(harness, 0, count, textOf);
+    expectNoLeak(harness);
+  });
+
+  it('uses a dictionary for digits that repeat, also if they were packed before', () => {
+    const harness = makeHarness();
+    const { engine } = harness;
+    engine.setCompression(true);
+    const textOf = (index: number): string => `${index}`.padStart(200, '0');
+    const share = (): number => {
+      compressWhole(harness);
+      const { valueBytes, storedBytes } = engine.compressionStatistics();
+      return storedBytes / valueBytes;
+    };
+    // This is too little for a dictionary.
+    fill(harness, 0, 4_000, textOf);
+    expect(share()).to.equal(0.5);
+    fill(harness, 4_000, 16_000, textOf);
+    expect(share()).to.be.lessThan(0.15);
+    expectValues(harness, 0, 16_000, textOf);
+    expectNoLeak(harness);
+  });
+
+  it('continues after it was disabled for a while', () => {
+    const harness = makeHarness();
+    const { engine } = harness;
+    const count = 20_000;
+    for (const [round, isEnabled] of [true, false, true].entries()) {
+      engine.setCompression(isEnabled);
+      fill(harness, round * count, (round + 1) * count, jsonOf);
+      compressWhole(harness);
+    }
+    expect(engine.compressionStatistics().values).to.equal(3 * count);
+    expectValues(harness, 0, 3 * count, jsonOf);
+    expectNoLeak(harness);
+  });
+
   it('keeps values that it would not make smaller', () => {
     const harness = makeHarness();
     const { engine } = harness;
@@ -149,6 +210,11 @@ describe('compression', function () {
     const module = await poisonModule();
     const value = fc.oneof(
       fc.string({ maxLength: 300 }),
+      fc.stringMatching(/^([0-9a-f]{1,80}|[0-9A-F]{1,80}|[/-:@-G`-g-]{36})$/),
+      // UUIDs, of which some have a wrong character.
+      fc
+        .tuple(fc.uuid(), fc.nat(70), fc.constantFrom(...'-/:@AFG`fg'))
+        .map(([uuid, at, other]) => uuid.replace(new RegExp(`(?<=^.{${at}}).`), other)),
       fc.uint8Array({ maxLength: 2_100 }).map((bytes) => Buffer.from(bytes).toString('latin1')),
       fc
         .tuple(fc.string({ maxLength: 20 }), fc.nat(120))

@@ -318,8 +318,9 @@ spec:
                   properties:
                     mode:
                       description: >-
-                        Automatic: nodes compress values of 64 bytes to 16 KiB where it saves memory. Clients see no
-                        difference. Disabled: values that are already compressed stay so until they are written.
+                        Automatic: nodes compress values of 64 bytes to 16 KiB, UUIDs and hexadecimal digits, where it
+                        saves memory. Clients see no difference.
+                        Disabled: values that are already compressed stay so until they are written.
                       type: string
                       enum: [Automatic, Disabled]
                       default: Disabled

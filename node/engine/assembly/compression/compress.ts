@@ -115,6 +115,12 @@ function disable(thread: Thread, state: Compression): void {
   freeOldDictionaries(thread, state);
 }
 
+/** Values keep the last dictionary while compression is disabled. As an old one, it would prevent all learning. */
+function resumeDictionary(state: Compression): void {
+  state.current = dictionaryAt(state.number);
+  if (state.draining == state.number + 1) state.draining = 0;
+}
+
 function recordBytes(): f64 {
   let bytes: i64 = 0;
   for (let id: u32 = 0; id <= header().threads; id++) bytes += threadAt(id).recordBytes;
@@ -122,6 +128,7 @@ function recordBytes(): f64 {
 }
 
 function chooseWork(thread: Thread, state: Compression): void {
+  if (state.current == 0) resumeDictionary(state);
   const bytes = recordBytes();
   const isAlone = freeOldDictionaries(thread, state);
   if (state.pause > 0) state.pause--;

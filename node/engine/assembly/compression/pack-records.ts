@@ -12,7 +12,7 @@ import { grossBytes } from '../memory/classes';
 import { Cell, countersOf } from '../twin/cell';
 import { findRecord, hashOfRecord, nextTable, recordAt, setRecordAt, Table } from '../twin/hash-table';
 import { mayMoveMore, noteMovedBlob, noteMovedRecord } from '../twin/moved';
-import { BLOCK, dictionaryOf, forgetPacked, packedHeaderBytes, recordOfCodes } from '../twin/packed';
+import { BLOCK, dictionaryOf, forgetPacked, packedHeaderBytes, packedLength, recordOfCodes } from '../twin/packed';
 import {
   blobOf,
   expiryOrNone,
@@ -34,10 +34,13 @@ import {
 import { isCollection } from '../twin/record-type';
 import { Side, tableOf } from '../twin/table-directory';
 import { encode } from './dictionary';
+import { caseOfDigits, NO_DIGITS, packDigits, packedDigitBytes } from './hex-digits';
 import { encodeBlock } from './lz4-block';
-import { Compression } from './state';
+import { Compression, DICTIONARIES } from './state';
 import { toReference } from '../memory/references';
 
+/** Shorter digits would save at most 4 bytes. */
+const DIGITS_MIN: u32 = COMPRESS_EAGERLY ? 1 : 16;
 export const VALUE_BYTES_MIN: u32 = COMPRESS_EAGERLY ? 1 : 64;
 export const VALUE_BYTES_MAX: u32 = COMPRESS_EAGERLY ? 2048 : 4096;
 /** Longer values become LZ4 blocks. They must fit into the exchange window for followers. */
@@ -65,25 +68,32 @@ function setMark(record: usize, mark: u32): void {
   store<u8>(record, <u8>((<u32>load<u8>(record, 3) & ~MARK_MASK) | (mark << MARK_SHIFT)), 3);
 }
 
-/** Whether a value has the right length for a dictionary. */
-export function fitsDictionary(record: usize): bool {
-  if (isCollection(record)) return false;
+/** Returns the length of a string that compression can read. Integers and collections have 0. */
+function lengthOfText(record: usize): u32 {
+  if (isCollection(record)) return 0;
   const form = formOf(record);
-  if (form == FORM_INLINE) return inlineLength(record) >= VALUE_BYTES_MIN;
-  if (form == FORM_PACKED) return dictionaryOf(record) != BLOCK;
-  return form == FORM_POINTER && load<u32>(valueFieldOf(record)) <= VALUE_BYTES_MAX;
+  if (form == FORM_INLINE) return inlineLength(record);
+  if (form == FORM_PACKED) return packedLength(record);
+  return form == FORM_POINTER ? load<u32>(valueFieldOf(record)) : 0;
 }
 
-function fitsBlock(record: usize): bool {
-  if (formOf(record) != FORM_POINTER || isCollection(record)) return false;
-  const length = load<u32>(valueFieldOf(record));
-  return length > VALUE_BYTES_MAX && length <= BLOCK_BYTES_MAX;
+/** Whether a value has the right length for a dictionary. */
+export function fitsDictionary(record: usize): bool {
+  const length = lengthOfText(record);
+  return length >= VALUE_BYTES_MIN && length <= VALUE_BYTES_MAX;
+}
+
+function usesDictionary(record: usize): bool {
+  return formOf(record) == FORM_PACKED && dictionaryOf(record) < DICTIONARIES;
 }
 
 function isWorthTrying(state: Compression, record: usize): bool {
-  if (formOf(record) == FORM_PACKED) return fitsDictionary(record) && dictionaryOf(record) != state.number;
+  if (usesDictionary(record)) return dictionaryOf(record) != state.number;
   if (markOf(record) == state.mark + 1) return false;
-  return (state.current != 0 && fitsDictionary(record)) || fitsBlock(record);
+  // A new dictionary can be better for digits that repeat.
+  if (formOf(record) == FORM_PACKED) return state.current != 0 && fitsDictionary(record);
+  const length = lengthOfText(record);
+  return length >= DIGITS_MIN && length <= BLOCK_BYTES_MAX;
 }
 
 /** Compresses the records of a table and its chain. Returns false if the slice is over. */
@@ -127,22 +137,22 @@ function packRecord(thread: Thread, state: Compression, record: usize): usize {
   const key = keyOf(record);
   const keyBytes = keyLength(record);
   const expiryMs = expiryOrNone(record);
-  const isBlock = length > VALUE_BYTES_MAX;
-  const number = isBlock ? BLOCK : state.number;
-  const codedMax = COMPRESS_EAGERLY ? length * 2 + 3 : length;
-  const coded = isBlock
-    ? encodeBlock(value, length, codes, codedMax, codes + TABLE)
-    : encode(state.current, value, length, codes, codedMax);
-  if (!isBlock) {
-    state.seenBytes += length;
-    state.seenCoded += coded == 0 ? length : coded;
+  let number = length > VALUE_BYTES_MAX ? BLOCK : state.number;
+  let coded = encodeValue(state, value, length, codes);
+  const digitCase = number == BLOCK ? NO_DIGITS : caseOfDigits(value, length);
+  if (digitCase != NO_DIGITS && (coded == 0 || packedDigitBytes(value, length) <= coded)) {
+    number = digitCase;
+    coded = packedDigitBytes(value, length);
+    packDigits(value, length, codes);
   }
   const fieldAt = <u32>(valueFieldOf(record) - record);
   const isSmaller = grossBytes(fieldAt + packedHeaderBytes(number) + coded) < grossBytes(fieldAt + length);
+  const isSame = formOf(record) == FORM_PACKED && dictionaryOf(record) == number;
   let copy: usize;
-  if (coded != 0 && (isSmaller || COMPRESS_EAGERLY)) {
+  if (coded != 0 && !isSame && (isSmaller || COMPRESS_EAGERLY)) {
     copy = recordOfCodes(thread, key, keyBytes, number, codes, coded, length, expiryMs, false);
-  } else if (formOf(record) == FORM_PACKED) {
+    if (copy != 0 && number >= DICTIONARIES) setMark(copy, state.mark + 1);
+  } else if (usesDictionary(record)) {
     // The old dictionary must become free, so this value is stored as it was written.
     copy = recordOfBytes(thread, key, keyBytes, value, length, expiryMs);
     if (copy != 0) setMark(copy, state.mark + 1);
@@ -156,4 +166,15 @@ function packRecord(thread: Thread, state: Compression, record: usize): usize {
   store<u16>(copy, load<u16>(record));
   store<u8>(copy, load<u8>(record, 2), 2);
   return copy;
+}
+
+/** Writes a block, or codes of the current dictionary. Returns their bytes, or 0 if neither suits the value. */
+function encodeValue(state: Compression, value: usize, length: u32, codes: usize): u32 {
+  const codedMax = COMPRESS_EAGERLY ? length * 2 + 3 : length;
+  if (length > VALUE_BYTES_MAX) return encodeBlock(value, length, codes, codedMax, codes + TABLE);
+  if (state.current == 0 || length < VALUE_BYTES_MIN) return 0;
+  const coded = encode(state.current, value, length, codes, codedMax);
+  state.seenBytes += length;
+  state.seenCoded += coded == 0 ? length : coded;
+  return coded;
 }

@@ -4,15 +4,17 @@
  * (compression/dictionary.ts). The header contains the lowest 8 bits of the value's length.
  *
  * A longer value has the number `BLOCK`. Then the codes are an LZ4 block (compression/lz4-block.ts), and a byte
- * with two more bits of the value's length precedes them.
+ * with two more bits of the value's length precedes them. Hexadecimal digits have two numbers of their own
+ * (compression/hex-digits.ts).
  *
  * Only compression makes such records, as copies of others (compression/pack-records.ts). All other code gets
  * the original bytes from `valueBytes`.
  */
 import { Thread } from '../arena-layout';
 import { decode } from '../compression/dictionary';
+import { unpackDigits } from '../compression/hex-digits';
 import { decodeBlock } from '../compression/lz4-block';
-import { dictionaryAt, notePacked, noteUnpacked } from '../compression/state';
+import { DICTIONARIES, dictionaryAt, notePacked, noteUnpacked } from '../compression/state';
 import { copyBytes, equalBytes } from '../memory/bytes';
 import { FORM_PACKED, makeRecord, valueFieldOf } from './record';
 
@@ -55,8 +57,9 @@ export function packedFieldBytes(record: usize): u32 {
 export function unpackValue(record: usize, to: usize): void {
   const number = dictionaryOf(record);
   const codes = valueFieldOf(record) + packedHeaderBytes(number);
-  if (number == BLOCK) decodeBlock(codes, codedBytes(record), to);
-  else decode(dictionaryAt(number), codes, to, packedLength(record));
+  if (number < DICTIONARIES) decode(dictionaryAt(number), codes, to, packedLength(record));
+  else if (number == BLOCK) decodeBlock(codes, codedBytes(record), to);
+  else unpackDigits(number, codes, codedBytes(record), to, packedLength(record));
 }
 
 /** Whether two records have the same codes of the same dictionary. */
