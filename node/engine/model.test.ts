@@ -52,10 +52,11 @@ describe('the engine compared with a simple model', function () {
     );
     const ofEngine = commands
       // transactions.test.ts runs random commands in transactions, and collections.test.ts in node/resp/testing
-      // those on collections.
+      // those on collections and places.
       .filter(
         ({ runs, group }) =>
-          runs === 'engine' && !/transactions|scripting|pubsub|hash|set|list|stream/.test(group),
+          runs === 'engine' &&
+          !/transactions|scripting|pubsub|hash|set|geo|list|stream/.test(group),
       )
       .map(({ name }) => name);
     expect(ofEngine.filter((name) => !generated.has(name))).to.deep.equal([]);
