@@ -3,8 +3,8 @@
  * client only copies and compares bytes, and is rarely the bottleneck.
  */
 import { connect, type Socket } from 'node:net';
-import { WrongAnswerError } from '../errors.ts';
-import { limits } from '../limits.ts';
+import { WrongAnswerError } from './errors.ts';
+import { limits } from './limits.ts';
 
 export interface Exchange {
   readonly request: Buffer;
@@ -17,12 +17,11 @@ export interface Call {
   readonly reply: string;
 }
 
+export const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+
 /** `calls`: as many as are sent together. */
 export function exchangeOf(calls: readonly Call[]): Exchange {
-  const request = calls.map(({ words }) => {
-    const parts = words.map((word) => `$${word.length}\r\n${word}\r\n`);
-    return `*${words.length}\r\n${parts.join('')}`;
-  });
+  const request = calls.map(({ words }) => `*${words.length}\r\n${words.map(bulk).join('')}`);
   return {
     request: Buffer.from(request.join(''), 'latin1'),
     reply: Buffer.from(calls.map(({ reply }) => reply).join(''), 'latin1'),

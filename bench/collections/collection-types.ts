@@ -1,5 +1,5 @@
 /** The collections of the benchmark: how they are filled, and the commands that are measured. */
-import type { Call } from './exchanges.ts';
+import { bulk, type Call } from '../exchanges.ts';
 
 export const types = ['hash', 'set', 'list', 'zset'] as const;
 export type CollectionType = (typeof types)[number];
@@ -18,7 +18,6 @@ export function textOf(number: number): string {
 }
 
 const fieldValue = (element: number, round = 0): string => textOf(element + (round + 1) * 2 ** 26);
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 /** Returns the commands that fill a collection with the elements 0 to `elements` - 1. */
 export function fillCalls(type: CollectionType, key: string, elements: number): Call[] {

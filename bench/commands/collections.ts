@@ -4,20 +4,18 @@ import {
   type CollectionType,
   fillCalls,
   type Operation,
-  type OperationName,
   operationNames,
   operations,
   types,
 } from '../collections/collection-types.ts';
-import { type Exchange, exchangeOf, runExchanges } from '../collections/exchanges.ts';
+import { compareSpeed, type SpeedRow, speedTable } from '../exchange-rounds.ts';
+import { type Exchange, exchangeOf, runExchanges } from '../exchanges.ts';
 import { limits } from '../limits.ts';
 import { number, several, type Values } from '../options.ts';
-import { cpuSeconds } from '../process.ts';
 import { ask, numberIn } from '../servers/ask-server.ts';
 import type { BenchServer } from '../servers/server.ts';
 import { startServers } from '../servers/start-server.ts';
-import { ratios, spread } from '../statistics.ts';
-import { digits, perSecond, ratio, table } from '../table.ts';
+import { digits, table } from '../table.ts';
 import { type Context, command, outputOption, type Report } from './command.ts';
 
 const options = {
@@ -60,17 +58,6 @@ interface MemoryRow {
   readonly bytesPerElement: number;
 }
 
-interface Figures {
-  readonly perSecond: number;
-  /** CPU microseconds of the server process for each operation. */
-  readonly cpuUs: number;
-}
-
-interface SpeedRow {
-  readonly operation: OperationName;
-  readonly servers: readonly { readonly title: string; readonly rounds: Figures[] }[];
-}
-
 export const collections = command({
   summary: 'memory and speed of hashes, sets, lists and sorted sets, against Redis or Valkey',
   brief: '--elements 100 --total 200 --small 10 --requests 100 --rounds 1',
@@ -86,9 +73,16 @@ export const collections = command({
     }
     const speed: SpeedRow[] = [];
     // ZADD changes the scores that ZSCORE expects, so the order is always the same.
-    for (const operation of operationNames) {
-      if (!settings.operations.includes(operation)) continue;
-      speed.push(await measureSpeed(running.servers, operation, settings, context));
+    for (const name of operationNames) {
+      if (!settings.operations.includes(name)) continue;
+      const operation: Operation = operations[name];
+      speed.push(
+        await compareSpeed(running.servers, {
+          ...{ ...settings, operation: name, progress: context.progress },
+          secondsMax: operation.isGrowing === true ? undefined : settings.seconds,
+          exchangesOf: async (round) => exchangesOf(operation, round, settings),
+        }),
+      );
     }
     return { text: describe(memory, speed), data: { settings, memory, speed } };
   },
@@ -146,34 +140,6 @@ async function usedBytes({ port }: BenchServer): Promise<number> {
   return numberIn(await ask(port, 'INFO memory\r\n', isWhole), /used_memory:(\d+)/);
 }
 
-async function measureSpeed(
-  servers: readonly BenchServer[],
-  name: OperationName,
-  settings: Settings,
-  context: Context,
-): Promise<SpeedRow> {
-  const operation: Operation = operations[name];
-  const { pipeline, connections, seconds } = settings;
-  const turns = servers.map(({ title }) => ({ title, rounds: [] as Figures[] }));
-  for (let round = 0; round < settings.rounds; round++) {
-    const exchanges = exchangesOf(operation, round, settings);
-    const secondsMax = operation.isGrowing === true ? undefined : seconds;
-    for (const [index, { port, pid, title }] of servers.entries()) {
-      const before = await cpuSeconds(pid);
-      const run = await runExchanges({ port, connections, exchanges, secondsMax });
-      const after = await cpuSeconds(pid);
-      const calls = run.count * pipeline;
-      // The kernel counts in hundredths of a second.
-      const ticks = 100 * (after.user + after.system - before.user - before.system);
-      const cpu = Math.round(ticks) / 100;
-      const figures = { perSecond: calls / run.seconds, cpuUs: (cpu * 1e6) / calls };
-      context.progress(`${name} ${title}: ${perSecond(figures.perSecond)}/s`);
-      turns[index]?.rounds.push(figures);
-    }
-  }
-  return { operation: name, servers: turns };
-}
-
 function exchangesOf(
   { type, isLarge, isGrowing = false, call }: Operation,
   round: number,
@@ -204,29 +170,9 @@ function describe(memory: readonly MemoryRow[], speed: readonly SpeedRow[]): str
     title,
     digits(bytesPerElement),
   ]);
-  const speeds = speed.flatMap(({ operation, servers }) =>
-    servers.map(({ title, rounds }, index) => {
-      const of = (figure: keyof Figures, from = rounds): number[] => from.map((one) => one[figure]);
-      const base = servers[0]?.rounds ?? rounds;
-      const against = (figure: keyof Figures): string =>
-        // A very short round uses less than a tick of CPU time.
-        index === 0 || of(figure, base).includes(0)
-          ? ''
-          : ratio(ratios(of(figure), of(figure, base)));
-      return [
-        operation,
-        title,
-        perSecond(spread(of('perSecond')).median),
-        against('perSecond'),
-        digits(spread(of('cpuUs')).median),
-        against('cpuUs'),
-      ];
-    }),
-  );
-  const head = ['operation', 'server', 'operations/s', 'ratio (min–max)', 'CPU µs', 'ratio of CPU'];
   return `${table(['type', 'server', 'bytes an element'], bytes)}
 
-${table(head, speeds)}
+${speedTable(speed)}
 
 Elements, fields and values have 16 bytes each. HSET, SADD and LPUSH change small collections, the others use large ones.
 Every reply is compared. Memory is what the server reports for its data. Ratios are medians over pairs of neighbouring rounds.`;

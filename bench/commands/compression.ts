@@ -2,14 +2,11 @@
  * Compares engines with and without compression: the size of values of several kinds, and the time of GET and SET.
  * Sockets are left out, because they would hide the difference.
  */
-import type { Engine } from '@r-db/node/engine/types.ts';
-import { Stop } from '@r-db/node/engine/types.ts';
+import { FilledEngine } from '../engine/filled-engine.ts';
 import { ValueGenerator, type ValueKind, valueKinds } from '../engine/generated-values.ts';
-import { makeBenchEngine } from '../engine/make.ts';
-import { WrongAnswerError } from '../errors.ts';
 import { limits } from '../limits.ts';
 import { number, several } from '../options.ts';
-import { percentile, ratios, type Spread, spread } from '../statistics.ts';
+import { ratios, type Spread, spread } from '../statistics.ts';
 import { digits, ratio, table } from '../table.ts';
 import { command, outputOption, type Report } from './command.ts';
 
@@ -21,7 +18,6 @@ const options = {
   output: outputOption,
 };
 
-const depth = 16;
 const seed = 16;
 
 interface Row {
@@ -70,8 +66,8 @@ function compareKind(kind: ValueKind, { keys, chunks, rounds }: Sizes): Row {
   const generator = new ValueGenerator(seed);
   const values = Array.from({ length: keys }, () => generator.next(kind));
   const valueBytes = values.reduce((sum, value) => sum + value.length, 0) / keys;
-  const plain = new Subject(values, valueBytes);
-  const packed = new Subject(values, valueBytes);
+  const plain = new FilledEngine({ values });
+  const packed = new FilledEngine({ values });
   const { compressNs, longestSliceMs } = packed.compress();
   const after = packed.engine.compressionStatistics();
   const saved = after.valueBytes - after.storedBytes;
@@ -99,87 +95,6 @@ function compareKind(kind: ValueKind, { keys, chunks, rounds }: Sizes): Row {
     compressNs,
     longestSliceMs,
   };
-}
-
-/** Processor time of this process. Unlike the clock, it doesn't include pauses for other processes. */
-function processorMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1000;
-}
-
-/** An engine that stores all values. */
-class Subject {
-  readonly engine: Engine;
-  /** Bytes of all records when the engine was filled and compressed. */
-  recordBytes: number;
-  readonly #values: readonly Buffer[];
-  readonly #connection: number;
-
-  constructor(values: readonly Buffer[], valueBytes: number) {
-    this.#values = values;
-    this.engine = makeBenchEngine(values.length, valueBytes);
-    this.#connection = this.engine.openConnection();
-    for (const index of values.keys()) this.#run(this.#commandOf('SET', index));
-    this.recordBytes = this.engine.memoryStatistics().records;
-  }
-
-  compress(): { readonly compressNs: number; readonly longestSliceMs: number } {
-    this.engine.setCompression(true);
-    let longestSliceMs = 0;
-    const start = processorMs();
-    for (let isMore = true; isMore; ) {
-      const before = processorMs();
-      isMore = this.engine.compress();
-      longestSliceMs = Math.max(longestSliceMs, processorMs() - before);
-    }
-    this.recordBytes = this.engine.memoryStatistics().records;
-    const compressNs = ((processorMs() - start) * 1e6) / this.#values.length;
-    return { compressNs, longestSliceMs };
-  }
-
-  /** Returns the nanoseconds of a command in the median chunk. The keys are random, but the same for all engines. */
-  measure(name: 'GET' | 'SET', chunks: number, round: number): number {
-    const times: number[] = [];
-    for (let chunk = 0; chunk < chunks; chunk++) {
-      const indices = Array.from({ length: depth }, (_, index) => {
-        const number = (round * chunks + chunk) * depth + index;
-        return (Math.imul(number ^ (number >>> 15), 0x2c1b3c6d) >>> 0) % this.#values.length;
-      });
-      const bytes = Buffer.concat(indices.map((index) => this.#commandOf(name, index)));
-      const begin = process.hrtime.bigint();
-      this.#run(bytes);
-      times.push(Number(process.hrtime.bigint() - begin));
-      if (name === 'GET') this.#checkReply(indices);
-    }
-    return percentile(times, 0.5) / depth;
-  }
-
-  #commandOf(name: 'GET' | 'SET', index: number): Buffer {
-    const key = `key:${String(index).padStart(12, '0')}`;
-    const head = `*${name === 'GET' ? 2 : 3}\r\n$3\r\n${name}\r\n$${key.length}\r\n${key}\r\n`;
-    if (name === 'GET') return Buffer.from(head);
-    const value = this.#values[index] ?? Buffer.alloc(0);
-    return Buffer.concat([Buffer.from(`${head}$${value.length}\r\n`), value, Buffer.from('\r\n')]);
-  }
-
-  #run(bytes: Buffer): void {
-    const { engine } = this;
-    engine.input.set(bytes);
-    const base = engine.input.byteOffset;
-    const stop = engine.execute(this.#connection, base, 0, bytes.length, 0, 1_000_000, 1);
-    if (stop !== Stop.Done) throw new WrongAnswerError(`the engine stopped with ${stop}`);
-  }
-
-  #checkReply(indices: readonly number[]): void {
-    const expected = Buffer.concat(
-      indices.flatMap((index) => {
-        const value = this.#values[index] ?? Buffer.alloc(0);
-        return [Buffer.from(`$${value.length}\r\n`), value, Buffer.from('\r\n')];
-      }),
-    );
-    const reply = this.engine.output.subarray(0, this.engine.result.outputEnd);
-    if (expected.compare(reply) !== 0) throw new WrongAnswerError('GET returned another value');
-  }
 }
 
 function describe(rows: readonly Row[]): string {

@@ -35,7 +35,7 @@ export const engine = command({
   options,
   async run(settings, context): Promise<Report> {
     const { keys, value: valueBytes } = settings;
-    const benchEngine = makeBenchEngine(keys, valueBytes);
+    const benchEngine = makeBenchEngine({ keys, pairBytes: 16 + valueBytes });
     const insert = {
       operation: 'set',
       depth: 16,

@@ -15,10 +15,15 @@ import { resp } from './resp.ts';
 import { scaling } from './scaling.ts';
 import { start } from './start.ts';
 import { storm } from './storm.ts';
+import { stringCommands } from './string-commands.ts';
+import { strings } from './strings.ts';
+import { tls } from './tls.ts';
 
 /** The commands of `npm run bench`, by name. */
 export const commands: Readonly<Record<string, Command>> = {
   resp,
+  commands: stringCommands,
+  tls,
   latency,
   memory,
   collections,
@@ -34,4 +39,5 @@ export const commands: Readonly<Record<string, Command>> = {
   grpc,
   engine,
   compression,
+  strings,
 };

@@ -53,7 +53,7 @@ export class ValueGenerator {
     if (kind === 'json') return Buffer.from(this.#json());
     if (kind === 'html') return Buffer.from(this.#html());
     if (kind === 'logs') return Buffer.from(this.#logLines());
-    return Buffer.from(Array.from({ length: 4 }, () => this.#uuid()).join(','));
+    return Buffer.from(Array.from({ length: 4 }, () => this.uuid()).join(','));
   }
 
   #below(end: number): number {
@@ -68,7 +68,7 @@ export class ValueGenerator {
     return Buffer.from(Array.from({ length }, () => this.#below(256)));
   }
 
-  #uuid(): string {
+  uuid(): string {
     const hex = this.#bytes(16).toString('hex');
     return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-a${hex.slice(17, 20)}-${hex.slice(20)}`;
   }

@@ -8,12 +8,20 @@ const pageBytes = 64 * 1024;
 const overheadBytesMax = 200;
 const fixedBytes = 256 * 2 ** 20;
 
+export interface EngineSize {
+  readonly keys: number;
+  /** Mean length of a key and its value together. */
+  readonly pairBytes: number;
+  /** Default: the released build. */
+  readonly module?: WebAssembly.Module | undefined;
+}
+
 /** Throws EngineError: not built, or no memory for so many keys. */
-export function makeBenchEngine(keys: number, valueBytes: number): Engine {
+export function makeBenchEngine({ keys, pairBytes, module }: EngineSize): Engine {
   // The counters of `incr` are stored in addition to the keys.
-  const wantedBytes = fixedBytes + keys * 2 * (overheadBytesMax + valueBytes);
+  const wantedBytes = fixedBytes + keys * 2 * (overheadBytesMax + pairBytes);
   const reservedBytes = Math.min(65_535, Math.ceil(wantedBytes / pageBytes)) * pageBytes;
-  const arena = createArena({
+  const options = {
     reservedBytes,
     budgetBytes: reservedBytes,
     threads: 1,
@@ -21,8 +29,8 @@ export function makeBenchEngine(keys: number, valueBytes: number): Engine {
     hashSeed: 0x5eed_5eed_5eed_5eedn,
     keyBytesMax: 65_536,
     valueBytesMax: 16 * 2 ** 20,
-  });
-  const engine = attachEngine(arena, 0);
+  };
+  const engine = attachEngine(createArena(options, module), 0);
   for (let shard = 0; shard < shards; shard++) {
     engine.createShard(shard);
     engine.publish(shard, {

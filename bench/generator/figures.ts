@@ -32,8 +32,10 @@ function othersCores(sample: Sample): number {
   return Math.max(0, others / sample.seconds);
 }
 
-/** redis-benchmark looks only at errors, so nothing checks the replies. */
-export async function measureWithRedisBenchmark(load: Load & { pid: number }): Promise<Figures> {
+/** redis-benchmark looks only at errors, so nothing checks the replies. With `authorityFile`, it uses TLS. */
+export async function measureWithRedisBenchmark(
+  load: Load & { readonly pid: number; readonly authorityFile?: string | undefined },
+): Promise<Figures> {
   if (load.operation !== 'get' && load.operation !== 'set') {
     throw new BenchError(`redis-benchmark has no ${load.operation}`);
   }
@@ -44,6 +46,7 @@ export async function measureWithRedisBenchmark(load: Load & { pid: number }): P
   const requests = load.requests ?? redisBenchmarkRequests * Math.min(depth, 10);
   const argv = ['-h', '127.0.0.1', '-p', load.port, '-t', load.operation, '-n', requests];
   argv.push('-c', load.connections, '-P', depth, '-r', load.keys, '-d', load.valueBytes, '--csv');
+  if (load.authorityFile !== undefined) argv.push('--tls', '--cacert', load.authorityFile);
   const before = await cpuSeconds(load.pid);
   const output = await promisify(execFile)('redis-benchmark', argv.map(String)).catch(
     (error: NodeJS.ErrnoException) => {
