@@ -179,6 +179,31 @@ describe('prefetching', () => {
     expect(run(harness, ['GET', keyOf(7)])).to.equal('$1\r\n7\r\n');
   });
 
+  it('lets the first command of a pipeline run, whatever follows it', () => {
+    const harness = filled();
+    const { engine } = harness;
+    const first = frame('STRLEN', keyOf(keys - 1));
+    const damaged = fc.constantFrom('*9\r\n$9999999\r\n', '*2\r\n$4\r\nINCR\r\n$256\r\n', '*0\r\n');
+    const rest = fc.array(
+      fc.oneof(
+        cut,
+        damaged.map((text) => Buffer.from(text)),
+      ),
+      { maxLength: 40 },
+    );
+    fc.assert(
+      fc.property(rest, (parts) => {
+        const bytes = Buffer.concat([first, ...parts]);
+        const connection = engine.openConnection();
+        engine.input.set(bytes);
+        engine.execute(connection, engine.input.byteOffset, 0, bytes.length, 0, 1_000_000, 1);
+        expect(Buffer.from(engine.output.subarray(0, 4)).toString()).to.equal(':5\r\n');
+        engine.closeConnection(connection);
+        run(harness, ['SET', keyOf(keys - 1), `${keys - 1}`]);
+      }),
+    );
+  });
+
   it('survives any bytes in the index, because another thread can change it', () => {
     const harness = filled();
     const { arena, connection } = harness;

@@ -17,7 +17,7 @@ import { rollbackEntries } from '../twin/twin';
 import { Target } from './collection-access';
 import { selectLeaf } from './large-list';
 import { countElements, elementEnd, itemEnd, widthOf } from './page';
-import { clearPage, Collection, collectionAt, mustFitPage, pageAt, pageLength, putBuiltPage, putPage } from './page-records';
+import { clearPage, Collection, collectionAt, mustFitPage, pageAt, pageLength, putBuiltPage, putPage, touchLines } from './page-records';
 
 /** The end of all places. */
 export const PLACES_END: u64 = 0x100000000;
@@ -72,6 +72,7 @@ export function selectPage(target: Target, page: u32): void {
   target.number = page;
   target.page = pageAt(target.collection, page);
   target.end = target.page + pageLength(target.collection, page);
+  touchLines(target.collection, target.page, <u32>(target.end - target.page));
 }
 
 /** Does the same with the page for an item. A small collection has only one page, which stays selected. */

@@ -13,7 +13,7 @@ import { KIND_BUFFERS, Thread, TREE_MEMORY_BYTES, treeMemory } from '../arena-la
 import { mayPassBudget } from '../memory/runs';
 import { dropBlob, makeBlob } from '../twin/record';
 import { Target, targetOf } from './collection-access';
-import { Collection, collectionAt, pageAt, pageLength } from './page-records';
+import { Collection, collectionAt, pageAt, pageLength, touchLines } from './page-records';
 
 /** Leaves have level 0. Even with the smallest nodes, a tree with this number of levels is larger than the memory. */
 export const LEVELS_MAX: u32 = 12;
@@ -163,6 +163,7 @@ export function enterPage(tree: OrderTree, level: u32, page: u32): Step {
   step.address = pageAt(tree.collection, page);
   step.bytes = pageLength(tree.collection, page);
   step.offset = 0;
+  touchLines(tree.collection, step.address, step.bytes);
   return step;
 }
 

@@ -93,6 +93,9 @@ export const HEAD_BYTES: u32 = 24;
 /** Memory of a page in addition to its bytes: its record, the header of its blob, and its place in the index. */
 const PAGE_OVERHEAD_BYTES: u32 = 60;
 
+/** Longer pages are rare, and copying them takes longer than the wait for memory. */
+const TOUCHED_BYTES_MAX: u32 = 1024;
+
 // @ts-ignore: decorator
 @inline
 export function collectionAt(collection: usize): Collection {
@@ -186,6 +189,18 @@ export function isPageExpired(collection: usize, page: u32, nowMs: i64): bool {
 export function pageAt(collection: usize, page: u32): usize {
   const record = findPage(collectionAt(collection), page);
   return record == 0 ? 0 : storedValue(record);
+}
+
+/**
+ * Loads all cache lines of a page at once. In a walk, each element leads to the next one, so its waits for memory
+ * wouldn't overlap.
+ */
+// @ts-ignore: decorator
+@inline
+export function touchLines(collection: usize, page: usize, bytes: u32): void {
+  let sum: u32 = 0;
+  for (let at: u32 = 0; at < min(bytes, TOUCHED_BYTES_MAX); at += 64) sum += load<u8>(page + at);
+  changetype<Thread>(collectionAt(collection).thread).touched = sum;
 }
 
 /** Returns the length of a page, or 0 if it is absent. */

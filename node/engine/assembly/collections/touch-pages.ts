@@ -23,12 +23,9 @@ import { Target } from './collection-access';
 import { pageOfItem } from './hash-pages';
 import { encodeArgument, entryAt, freeItems, ItemTable } from './item-table';
 import { itemEnd } from './page';
-import { collectionAt, storedLength, storedValue } from './page-records';
+import { collectionAt, storedLength, storedValue, touchLines } from './page-records';
 import { toAddress, toReference } from '../memory/references';
 
-const LINE: usize = 64;
-/** Longer pages are rare, and copying them takes longer than the wait for memory. */
-const TOUCHED_BYTES_MAX: usize = 1024;
 /** For each page: u64 hash, and references to the table and the slot. */
 const ENTRY_BYTES: usize = 16;
 /** Shorter lists are ordered by comparisons. */
@@ -174,9 +171,7 @@ export function touchPages(thread: Thread, collection: usize, list: usize, index
     const slot = toAddress(load<u32>(entries + <usize>at * ENTRY_BYTES, 12));
     if (slot == 0) continue;
     const record = recordIn(slot);
-    const value = storedValue(record);
-    const bytes = min<usize>(<usize>storedLength(record), TOUCHED_BYTES_MAX);
-    for (let line: usize = 0; line < bytes; line += LINE) sum += load<u8>(value + line);
+    touchLines(collection, storedValue(record), storedLength(record));
   }
   thread.touched = sum;
   return end;

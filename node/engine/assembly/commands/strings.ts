@@ -106,7 +106,8 @@ export function multiGet(thread: Thread): i32 {
   const count = thread.argc - 1;
   // All values come from one side, so they are from the same moment.
   const side = sideToRead(thread, shard, cell);
-  let bytes: u64 = 32;
+  thread.out += writeArrayHeader(start, count);
+  let fits = true;
   let misses: u32 = 0;
   for (let index: u32 = 1; index <= count; index++) {
     touchKeys(thread, cell, index, 1, false);
@@ -114,10 +115,16 @@ export function multiGet(thread: Thread): i32 {
     const length = argumentLength(thread, index);
     const record = lookUp(thread, shard, side, hashKey(key, length), key, length);
     if (record == 0) misses++;
-    bytes += record == 0 || isCollection(record) ? 5 : <u64>valueLength(record, textScratch(thread)) + 16;
+    const isString = record != 0 && !isCollection(record);
+    const bytes = isString ? valueLength(record, textScratch(thread)) : 0;
+    fits = fits && <u64>thread.out + bytes + 112 <= <u64>thread.outLimit;
+    if (!fits) continue;
+    if (isString) replyCopied(thread, record);
+    else replyNull(thread);
   }
-  if (<u64>thread.out + bytes + 64 > <u64>thread.outLimit) {
-    if (thread.transaction != 0 || thread.out != outputWindow(thread)) return STOP_OUTPUT_FULL;
+  if (!fits) {
+    thread.out = start;
+    if (thread.transaction != 0 || start != outputWindow(thread)) return STOP_OUTPUT_FULL;
     if (!makePieces(thread, shard, side)) return failOutOfMemory(thread);
     if (!mayAnswer(thread, shard)) {
       dropPieces(thread, connectionOf(thread));
@@ -125,14 +132,6 @@ export function multiGet(thread: Thread): i32 {
     }
     countReads(thread, count, misses);
     return PROCEED;
-  }
-  thread.out += writeArrayHeader(thread.out, count);
-  for (let index: u32 = 1; index <= count; index++) {
-    const key = argumentAt(thread, index);
-    const length = argumentLength(thread, index);
-    const record = lookUp(thread, shard, side, hashKey(key, length), key, length);
-    if (record == 0 || isCollection(record)) replyNull(thread);
-    else replyCopied(thread, record);
   }
   if (mayAnswer(thread, shard)) {
     countReads(thread, count, misses);

@@ -1,10 +1,10 @@
 /**
- * Prefetches memory for short chunks of many connections. JavaScript passes all chunks that arrived
- * in one turn of the event loop, before the first of them runs.
+ * Prefetches memory for commands that will run soon. These are the first commands of all short chunks
+ * that arrived in one turn of the event loop, or the next commands of a pipeline.
  *
- * A chunk with one command waits for memory about five times, and each address depends on the
- * previous load. Here, each pass loads one kind of data for all chunks, so that these waits
- * overlap. Runs (command-runs.ts) do the same within one chunk.
+ * A single command waits for memory about five times, and each address depends on the previous
+ * load. Here, each pass loads one kind of data for many commands, so that these waits overlap. Runs
+ * (command-runs.ts) do the same for GET and SET.
  *
  * This code changes nothing and decides nothing. It enters no section, so another thread can change
  * a side in the meantime, and any word can be garbage. Therefore every address is limited to the
@@ -13,11 +13,14 @@
 import { NAME_GET, TABLE_GROUPS_MAX } from '../generated/constants';
 import { header, RUN_COMMANDS, RUN_ENTRY_BYTES, runEntries, Thread, TOUCH_UNITS } from '../arena-layout';
 import { hashKey, slotOf } from '../memory/hash';
+import { lengthInDatabase } from '../memory/key-length';
 import { toAddress } from '../memory/references';
 import { directoryIndex, tablesOf } from '../twin/table-directory';
 import { Cell, cellOfSlot, shardOfSlot, sideOf } from '../twin/cell';
 import { visibleSide } from '../twin/shard';
 import { bytesOfTable, homeGroup, recordIn, Table, tableAt } from '../twin/hash-table';
+import { FORM_POINTER, formOf, inlineLength, keyOf } from '../twin/record';
+import { bulkHead } from './command-runs';
 
 /** Longer keys are skipped, because hashing them twice would cost more than it gains. */
 const KEY_BYTES_MAX: u32 = 256;
@@ -33,7 +36,7 @@ class Ahead {
   /** The side that the command searches: 0 or 1. */
   side: u32;
   cell: usize;
-  /** 1: a write, which will repeat its change on the other side. */
+  /** 1: perhaps a write, which uses both sides. */
   writes: u32;
   place: usize;
   otherPlace: usize;
@@ -54,17 +57,51 @@ export function loadAhead(thread: Thread, base: usize, starts: usize, chunks: u3
     while (index < chunks && count < RUN_COMMANDS) {
       const at = starts + (<usize>index << 2);
       index++;
-      if (readAhead(aheadAt(thread, count), base + load<u32>(at), base + load<u32>(at, 4))) count++;
+      if (readAhead(aheadAt(thread, count), base + load<u32>(at), base + load<u32>(at, 4), 0)) count++;
     }
     touchAhead(thread, count);
   }
 }
 
 /**
+ * Prefetches for the command that was just parsed, and for those behind it in the same chunk. Returns the end of the last
+ * command that it has looked at.
+ */
+export function loadPipelineAhead(thread: Thread): usize {
+  const end = thread.end;
+  if (header().usedUnits <= TOUCH_UNITS) return end;
+  let count: u32 = 0;
+  let at = thread.position;
+  for (let frames: u32 = 0; frames < RUN_COMMANDS && at < end; frames++) {
+    const next = frames == 0 ? thread.next : frameEnd(at, end);
+    if (next == 0) break;
+    if (readAhead(aheadAt(thread, count), at, next, thread.database)) count++;
+    at = next;
+  }
+  if (count > 1) touchAhead(thread, count);
+  return at;
+}
+
+/** Returns the end of a command with up to 9 arguments, or 0 if it is unusual or incomplete. */
+function frameEnd(start: usize, end: usize): usize {
+  let left = <u32>load<u8>(start, 1) - 48;
+  if (load<u8>(start) != 42 || left > 9 || load<u8>(start, 2) != 13) return 0;
+  let at = start + 4;
+  for (; left > 0; left--) {
+    if (at >= end) return 0;
+    const head = bulkHead(at);
+    const bytes = <usize>(head >> 24) + (head & 0xffffff) + 2;
+    if (head == 0 || bytes > end - at) return 0;
+    at += bytes;
+  }
+  return at <= end ? at : 0;
+}
+
+/**
  * Reads the name and the key of the first command in [start, end). Returns false if there is no key
  * of usual length.
  */
-function readAhead(entry: Ahead, start: usize, end: usize): bool {
+function readAhead(entry: Ahead, start: usize, end: usize, database: u32): bool {
   // For example `*3\r\n$3\r\nSET\r\n$1\r\nk`: up to 9 arguments, and a name of up to 9 letters.
   if (start + 20 > end || load<u8>(start) != 42 || load<u32>(start, 1) >> 8 != BULK) return false;
   const nameLength = <u32>load<u8>(start, 5) - 48;
@@ -81,9 +118,10 @@ function readAhead(entry: Ahead, start: usize, end: usize): bool {
   }
   at += 2;
   if (length == 0 || at > end || length > end - at) return false;
-  const slot = slotOf(at, length);
+  const named = lengthInDatabase(length, database);
+  const slot = slotOf(at, named);
   const shard = shardOfSlot(slot);
-  entry.hash = hashKey(at, length);
+  entry.hash = hashKey(at, named);
   entry.length = length;
   entry.cell = changetype<usize>(cellOfSlot(slot));
   entry.writes = nameLength != 3 || (load<u32>(start, 8) & CASE) != GET ? 1 : 0;
@@ -104,6 +142,7 @@ function touchAhead(thread: Thread, count: u32): void {
   for (let index: u32 = 0; index < count; index++) {
     const entry = aheadAt(thread, index);
     sum += load<u8>(homeAhead(entry.place, entry.hash));
+    if (entry.writes) sum += load<u8>(homeAhead(entry.otherPlace, entry.hash));
   }
   for (let index: u32 = 0; index < count; index++) {
     const entry = aheadAt(thread, index);
@@ -119,11 +158,24 @@ function touchAhead(thread: Thread, count: u32): void {
     // A record of the usual size can extend into a second cache line. The record can belong to
     // another key and be shorter.
     sum += load<u32>(record) + load<u8>(record + 12 + min<u32>(entry.length, 64));
+    entry.place = record;
   }
+  for (let index: u32 = 0; index < count; index++) sum += touchValue(aheadAt(thread, index));
   thread.touched = sum;
 }
 
-/** Limits an address, so that loads of up to 80 bytes from there stay inside the memory. */
+/** Loads the first cache lines of a longer value, such as a small collection. `entry.place` is its record. */
+// @ts-ignore: decorator
+@inline
+function touchValue(entry: Ahead): u32 {
+  const record = entry.place;
+  let value = keyOf(record) + entry.length;
+  if (formOf(record) == FORM_POINTER) value = inArena(toAddress(load<u32>(value, 8)));
+  else if (inlineLength(record) < 64) return 0;
+  return load<u32>(value) + load<u8>(value, 64) + load<u8>(value, 128) + load<u8>(value, 192);
+}
+
+/** Limits an address, so that loads of up to 4 KiB from there stay inside the memory. */
 // @ts-ignore: decorator
 @inline
 function inArena(address: usize): usize {

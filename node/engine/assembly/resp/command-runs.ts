@@ -30,6 +30,7 @@ import {
   RUN_COMMANDS,
   RUN_ENTRY_BYTES,
   runEntries,
+  textScratch,
   Thread,
   TOUCH_UNITS,
 } from '../arena-layout';
@@ -40,10 +41,12 @@ import { findSlot, Side, tableOf } from '../twin/table-directory';
 import { holdsMutex } from '../twin/lock';
 import {
   blobOf,
+  FORM_INTEGER,
   FORM_PACKED,
   FORM_POINTER,
   formOf,
   inlineLength,
+  integerOf,
   isExpired,
   isInline,
   valueFieldOf,
@@ -54,6 +57,7 @@ import { Cell, cellOfSlot, shardOfCell, shardOfSlot, sideOf } from '../twin/cell
 import { addressOfShard, Shard, visibleSide } from '../twin/shard';
 import { addressOfTable, guessSlot, homeControl, guessFreeSlot, recordIn, Table, tableAt } from '../twin/hash-table';
 import { hiddenSide, shouldPublish } from '../twin/twin';
+import { writeInteger } from './numbers';
 import { connectionOf } from './parse';
 import { countMiss, countOperation } from '../engine-counters';
 import { packedHasRoom, writePacked } from './packed-reply';
@@ -104,7 +108,7 @@ function entryAt(thread: Thread, index: u32): Entry {
  */
 // @ts-ignore: decorator
 @inline
-function bulkHead(at: usize): u32 {
+export function bulkHead(at: usize): u32 {
   const head = load<u32>(at);
   const first = ((head >> 8) & 255) - 48;
   const second = ((head >> 16) & 255) - 48;
@@ -372,7 +376,7 @@ function executeGet(thread: Thread, shard: Shard, entry: Entry, out: usize): usi
     if ((!isShort && !longHasRoom(thread, record, out)) || isExpired(record, thread.nowMs)) return 0;
     noteAccess(thread, record);
     if (PAUSE_READERS && !holdsMutex(thread, shard)) pauseReader(thread);
-    end += isShort ? writeBulk(out, valueFieldOf(record), inlineLength(record)) : writeLong(out, record);
+    end += isShort ? writeBulk(out, valueFieldOf(record), inlineLength(record)) : writeLong(thread, out, record);
   }
   return mayAnswer(thread, shard) ? end : 0;
 }
@@ -380,6 +384,7 @@ function executeGet(thread: Thread, shard: Shard, entry: Entry, out: usize): usi
 /** Whether a value that isn't inline is a string, and the output has room for a copy of it. */
 function longHasRoom(thread: Thread, record: usize, out: usize): bool {
   const form = formOf(record);
+  if (form == FORM_INTEGER) return true;
   if (form == FORM_PACKED) return packedHasRoom(thread, record, out, REPLY_ROOM);
   if (form != FORM_POINTER || isCollection(record)) return false;
   const length = load<u32>(valueFieldOf(record));
@@ -387,8 +392,11 @@ function longHasRoom(thread: Thread, record: usize, out: usize): bool {
 }
 
 /** Writes a value that isn't inline as a bulk string, and returns its length. */
-function writeLong(to: usize, record: usize): u32 {
+function writeLong(thread: Thread, to: usize, record: usize): u32 {
   if (formOf(record) == FORM_PACKED) return writePacked(to, record);
+  if (formOf(record) == FORM_INTEGER) {
+    return writeBulk(to, textScratch(thread), writeInteger(textScratch(thread), integerOf(record)));
+  }
   return writeBulk(to, blobOf(record), load<u32>(valueFieldOf(record)));
 }
 

@@ -63,6 +63,7 @@ import { idOfShard, Shard, STATE_SWAPPED } from '../twin/shard';
 import { hasRoomToReport } from '../twin/gather';
 import { publishHeld, shouldPublish } from '../twin/twin';
 import { countError } from '../engine-counters';
+import { loadPipelineAhead } from './ahead';
 import { connectionOf, dropArguments, INCOMPLETE, NOTHING, parseCommand, PARSED } from './parse';
 import { dropPieces, Pieces, sendPieces } from './pieces';
 import { isLongCommand, runLongCommand } from './slices';
@@ -188,6 +189,7 @@ function executeCommands(thread: Thread): i32 {
     // These values were read by an earlier call. A rollback must not run that command again.
     setCommitted(thread);
   }
+  let loadedUntil = thread.position;
   while (thread.position < thread.end) {
     if (thread.out + REPLY_ROOM > thread.outLimit) return STOP_OUTPUT_FULL;
     // The call has done enough work. JavaScript checks the clock before the next one.
@@ -203,6 +205,7 @@ function executeCommands(thread: Thread): i32 {
       thread.position = thread.end;
       return STOP_PROTOCOL_ERROR;
     }
+    if (thread.position >= loadedUntil && thread.next < thread.end) loadedUntil = loadPipelineAhead(thread);
     thread.errors = 0;
     const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? refuseLongCommand(thread) : dispatchCommand(thread);
     if (stop != PROCEED && stop != REPLIED) {
