@@ -12,6 +12,7 @@ import {
   nodeLeaseName,
   parseNodeLease,
   parseShardLease,
+  type ShardLeaseContent,
   shardLeaseName,
 } from '@r-db/proto/leases.ts';
 import type { ClusterShape } from './make-leases.ts';
@@ -19,12 +20,18 @@ import { recoverShard } from './recover-shard.ts';
 import type { StoredCluster } from './stored-cluster.ts';
 
 export interface LostSetsOptions {
-  readonly leases: LeaseAdmin;
+  readonly leases: Pick<LeaseAdmin, 'update'>;
   /** Returns the present state of a Lease. */
   readonly leaseOf: (name: string) => Lease | undefined;
   readonly shape: Pick<ClusterShape, 'cluster' | 'shards'>;
   readonly stored: Pick<StoredCluster, 'readCopies'>;
   readonly onProblem: (message: string) => void;
+}
+
+interface LostShard {
+  readonly shard: number;
+  readonly lease: Lease;
+  readonly content: ShardLeaseContent;
 }
 
 export class LostSets {
@@ -42,9 +49,7 @@ export class LostSets {
     // The Lease must be read now. Later, it can name a process that lives.
     this.#noteEnded(ordinal);
     this.#last = this.#last
-      .then(async () => {
-        for (let shard = 0; shard < this.#options.shape.shards; shard++) await this.#recover(shard);
-      })
+      .then(() => this.#recoverLostShards())
       .catch((error: Error) => this.#options.onProblem(error.message));
   }
 
@@ -59,17 +64,35 @@ export class LostSets {
     for (const one of [incarnation, ...earlier]) this.#ended.add(`${node}/${one}`);
   }
 
-  async #recover(shard: number): Promise<void> {
-    const { leases, shape, stored } = this.#options;
-    const lease = await leases.get(shardLeaseName(shape.cluster, shard));
+  /** Reads the volumes only once for all shards, because that takes seconds for each gigabyte. */
+  async #recoverLostShards(): Promise<void> {
+    const { leases, shape, stored, onProblem } = this.#options;
+    // A node can write until its end. So its volume is read after that is certain.
+    const lost = Array.from(
+      { length: shape.shards },
+      (_, shard) => this.#findLost(shard) ?? [],
+    ).flat();
+    if (lost.length === 0) return;
+    const copies = await stored.readCopies();
+    for (const { shard, lease, content } of lost) {
+      try {
+        const chosen = recoverShard({ shard, content, copies, folder: 'the data folder' });
+        // If a late request has changed the Lease, the next end of a process repeats this.
+        await leases.update(lease, formatShardLease(chosen, 0));
+      } catch (error) {
+        onProblem((error as Error).message);
+      }
+    }
+  }
+
+  /** Returns undefined unless the shard had several members, and all of them have ended. */
+  #findLost(shard: number): LostShard | undefined {
+    const { leaseOf, shape } = this.#options;
+    const lease = leaseOf(shardLeaseName(shape.cluster, shard));
     const parsed = lease && parseShardLease(lease);
-    if (lease === undefined || !parsed?.ok) return;
+    if (lease === undefined || !parsed?.ok) return undefined;
     const { content } = parsed;
     const isLost = content.inSync.every((one) => this.#ended.has(`${one.node}/${one.incarnation}`));
-    if (!isLost || content.inSync.length < 2) return;
-    const copies = await stored.readCopies();
-    const chosen = recoverShard({ shard, content, copies, folder: 'the data folder' });
-    // If a late request has changed the Lease, the next end of a process repeats this.
-    await leases.update(lease, formatShardLease(chosen, 0));
+    return isLost && content.inSync.length >= 2 ? { shard, lease, content } : undefined;
   }
 }
