@@ -6,6 +6,8 @@ interface Disturbance {
   readonly fromMs: number;
   /** Infinity while the fault lasts. */
   toMs: number;
+  /** Whether all nodes were killed. */
+  readonly isOutage: boolean;
 }
 
 /**
@@ -51,8 +53,8 @@ export class Findings {
   }
 
   /** Records the start of an injected fault. Returns a function that records its end. */
-  disturb(): () => void {
-    const disturbance: Disturbance = { fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY };
+  disturb({ isOutage = false } = {}): () => void {
+    const disturbance = { fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY, isOutage };
     this.#disturbances.push(disturbance);
     return () => {
       disturbance.toMs = Date.now() + soakLimits.healthyMs;
@@ -60,7 +62,15 @@ export class Findings {
   }
 
   isDisturbed(atMs: number): boolean {
-    return this.#disturbances.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
+    return this.#disturbancesAt(atMs).length > 0;
+  }
+
+  isOutage(atMs: number): boolean {
+    return this.#disturbancesAt(atMs).some(({ isOutage }) => isOutage);
+  }
+
+  #disturbancesAt(atMs: number): Disturbance[] {
+    return this.#disturbances.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
   }
 
   /** Called when the hostile clients begin with something else. */

@@ -15,6 +15,7 @@ const usage = `npm run soak -- [options]: finds out what stops a cluster
   --compress    nodes compress values
   --evict P     full nodes evict keys, by the policy EvictLRU, EvictLFU or EvictTTL
   --collections clients also write queues, hashes, sorted sets and streams; not with --evict
+  --persistence nodes store their data, and are also killed all at once
   --help        this
 `;
 
@@ -36,6 +37,7 @@ async function main(): Promise<number> {
       compress: { type: 'boolean', default: false },
       evict: { type: 'string' },
       collections: { type: 'boolean', default: false },
+      persistence: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
   });
@@ -53,6 +55,7 @@ async function main(): Promise<number> {
     compresses: values.compress,
     whenFull: readPolicy(values.evict),
     collections: values.collections,
+    persistence: values.persistence,
   };
   print(`soak test: ${options.minutes} minutes, ${options.nodes} nodes, --seed ${options.seed}`);
   const { rounds, operations, peakBytes, violations } = await soak({ ...options, print });

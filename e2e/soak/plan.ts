@@ -1,12 +1,12 @@
 /** Plans the rounds of a soak test. The plan depends only on the seed. */
 import { soakLimits } from './limits.ts';
 
-/** The fault of a node while clients write. */
-export type FaultKind = 'kill' | 'stop' | 'restart';
+/** The fault of a node while clients write. An outage kills all nodes at once. */
+export type FaultKind = 'kill' | 'stop' | 'restart' | 'outage';
 
 export interface Fault {
   readonly kind: FaultKind;
-  /** Ordinal of the node. */
+  /** Ordinal of the node. An outage ignores it. */
   readonly node: number;
 }
 
@@ -34,10 +34,13 @@ const sizes: readonly Round['valueBytes'][] = [
 ];
 const kinds: readonly FaultKind[] = ['kill', 'stop', 'restart'];
 
-/** Each size and each fault is used once before any is repeated. */
-export function* planRounds(random: () => number, nodes: number): Generator<Round, never> {
+/** Each size and each fault is used once before any is repeated. Only stored data survives an outage. */
+export function* planRounds(
+  random: () => number,
+  { nodes, persistence }: { readonly nodes: number; readonly persistence: boolean },
+): Generator<Round, never> {
   const nextSize = shuffled(sizes, random);
-  const nextKind = shuffled(kinds, random);
+  const nextKind = shuffled<FaultKind>(persistence ? [...kinds, 'outage'] : kinds, random);
   for (;;) {
     yield {
       valueBytes: nextSize(),

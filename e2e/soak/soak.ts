@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,6 +34,8 @@ export interface SoakOptions {
   readonly whenFull: EvictionPolicy;
   /** Whether clients also write collections. Not with eviction, which removes jobs from queues. */
   readonly collections: boolean;
+  /** Whether nodes store their data. Then the faults include outages of all nodes. */
+  readonly persistence: boolean;
   readonly print: (line: string) => void;
 }
 
@@ -57,9 +59,13 @@ export async function soak(options: SoakOptions): Promise<SoakResult> {
   print(`logs of the nodes: ${logFile}`);
   const noCgroup = whyNoMemoryCgroup();
   if (noCgroup !== undefined) print(`the memory of nodes is measured but not limited: ${noCgroup}`);
+  await using data = options.persistence
+    ? await mkdtempDisposable(join(tmpdir(), 'rdb-soak-data-'))
+    : undefined;
   await using cluster = await startLocalCluster({
     ports,
     memoryLimitBytes: soakLimits.nodeMemoryBytes,
+    data: data?.path,
     compresses: options.compresses,
     whenFull: options.whenFull,
     inMemoryCgroups: noCgroup === undefined,
@@ -77,7 +83,7 @@ export async function soak(options: SoakOptions): Promise<SoakResult> {
   const attacker = soaked.startAttacker(Math.floor(random() * 2 ** 31));
   try {
     let rounds = 0;
-    for (const round of planRounds(random, nodes)) {
+    for (const round of planRounds(random, options)) {
       if (rounds > 0 && performance.now() > endMs) break;
       await soaked.play(round, ++rounds);
     }
@@ -124,7 +130,9 @@ class Soak {
     const startMs = performance.now();
     print(
       `round ${number}: values of ${valueBytes.join(' to ')} bytes, then ` +
-        faults.map(({ kind, node }) => `${kind} node ${node}`).join(', '),
+        faults
+          .map(({ kind, node }) => (kind === 'outage' ? 'kill all nodes' : `${kind} node ${node}`))
+          .join(', '),
     );
     const addresses = {
       resp: ports.map(({ resp }) => `${localhost}:${resp}`),
@@ -132,40 +140,36 @@ class Soak {
       shards: cluster.shards,
     };
     const any = ports.map((node) => `${localhost}:${node.any}`);
-    const folder = await mkdtemp(join(tmpdir(), 'rdb-soak-'));
+    await using folder = await mkdtempDisposable(join(tmpdir(), 'rdb-soak-'));
+    await using writers = new WritersProcess(
+      {
+        ...{ ...addresses, valueBytes, seed, evicts, prefix: `w${number}` },
+        ...(collections ? { any } : {}),
+      },
+      (report) => {
+        this.operations += report.succeeded;
+        for (const refusal of report.refusals) findings.judge(refusal);
+        for (const fault of report.faults) findings.add('wrong data, or no success', fault);
+      },
+    );
+    const recorded = await RecordedClients.start(
+      { ...addresses, intervalMs: soakLimits.recordedIntervalMs },
+      { prefix: `h${number}`, folder: folder.path },
+    );
     try {
-      await using writers = new WritersProcess(
-        {
-          ...{ ...addresses, valueBytes, seed, evicts, prefix: `w${number}` },
-          ...(collections ? { any } : {}),
-        },
-        (report) => {
-          this.operations += report.succeeded;
-          for (const refusal of report.refusals) findings.judge(refusal);
-          for (const fault of report.faults) findings.add('wrong data, or no success', fault);
-        },
-      );
-      const recorded = await RecordedClients.start(
-        { ...addresses, intervalMs: soakLimits.recordedIntervalMs },
-        { prefix: `h${number}`, folder },
-      );
-      try {
-        await writers.run('fill');
-        await writers.run('churn');
-        for (const fault of faults) await this.#strike(fault);
-        await writers.run('calm');
-        await writers.run('read');
-        await writers.run('remove');
-        await writers.run('probe');
-        const history = await recorded.finish();
-        this.operations += history.length;
-        // There, an evicted key looks like a lost write. The writers distinguish them.
-        if (!evicts) this.#judge(history);
-      } finally {
-        recorded.kill();
-      }
+      await writers.run('fill');
+      await writers.run('churn');
+      for (const fault of faults) await this.#strike(fault);
+      await writers.run('calm');
+      await writers.run('read');
+      await writers.run('remove');
+      await writers.run('probe');
+      const history = await recorded.finish();
+      this.operations += history.length;
+      // There, an evicted key looks like a lost write. The writers distinguish them.
+      if (!evicts) this.#judge(history);
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      recorded.kill();
     }
     print(`round ${number}: took ${Math.round((performance.now() - startMs) / 1_000)} s`);
   }
@@ -186,18 +190,27 @@ class Soak {
     const node = cluster.nodes[ordinal];
     if (node === undefined) throw new RangeError(`there is no node ${ordinal}`);
     await sleep(soakLimits.calmMs);
-    const before = this.#incarnationsOf(node.name);
-    const end = findings.disturb();
+    const struck = kind === 'outage' ? cluster.nodes : [node];
+    const before = this.#incarnationsOf(struck.map(({ name }) => name));
+    const end = findings.disturb({ isOutage: kind === 'outage' });
     if (kind === 'stop') {
       node.signal('SIGSTOP');
       await sleep(soakLimits.stopMs);
       node.signal('SIGCONT');
     } else {
-      expected.add(node.name);
-      node.signal(kind === 'kill' ? 'SIGKILL' : 'SIGTERM');
+      for (const one of struck) {
+        expected.add(one.name);
+        one.signal(kind === 'restart' ? 'SIGTERM' : 'SIGKILL');
+      }
+    }
+    const isGone = (member: Member): boolean => kind !== 'stop' && before.has(member.incarnation);
+    if (kind === 'outage') {
+      // The outage lasts until enough nodes have their data again.
+      await this.#until('every shard has two copies', soakLimits.wholeMs, ({ inSync }) => {
+        return inSync.filter((member) => !isGone(member)).length >= 2;
+      });
     }
     end();
-    const isGone = (member: Member): boolean => kind !== 'stop' && before.has(member.incarnation);
     await this.#until('every shard has a leader', soakLimits.healthyMs, ({ leader }) => {
       return leader !== undefined && !isGone(leader);
     });
@@ -207,7 +220,7 @@ class Soak {
     });
   }
 
-  #incarnationsOf(node: string): ReadonlySet<string> {
+  #incarnationsOf(nodes: readonly string[]): ReadonlySet<string> {
     const { cluster } = this.#parts;
     const members = Array.from(
       { length: cluster.shards },
@@ -216,7 +229,7 @@ class Soak {
     return new Set(
       members
         .flat()
-        .filter((member) => member.node === node)
+        .filter((member) => nodes.includes(member.node))
         .map(({ incarnation }) => incarnation),
     );
   }

@@ -38,7 +38,8 @@ export class Watcher implements AsyncDisposable {
     while (!this.#stop.signal.aborted) {
       this.#lookAtProcesses();
       this.#lookAtShards();
-      this.#findings.observeMemory(await this.#fullestShare());
+      const share = await this.#fullestShare();
+      if (share !== undefined) this.#findings.observeMemory(share);
       await sleep(soakLimits.observeMs);
     }
   }
@@ -65,7 +66,8 @@ export class Watcher implements AsyncDisposable {
       const now = this.#cluster.shard(shard);
       this.#shards.set(shard, now);
       if (before === undefined) continue;
-      if (now.generation !== before.generation) {
+      // After an outage, a stored copy begins the next generation. The writers check its data.
+      if (now.generation !== before.generation && !this.#findings.isOutage(nowMs)) {
         this.#findings.add('a shard lost all of its copies', `shard ${shard}`);
       }
       const failover = now.lastFailover?.time;
@@ -75,18 +77,19 @@ export class Watcher implements AsyncDisposable {
     }
   }
 
-  /** Returns 0 while no node answers. */
-  async #fullestShare(): Promise<number> {
+  /** Returns undefined while no node answers. */
+  async #fullestShare(): Promise<number | undefined> {
     const shares = this.#cluster.ports.map(async ({ metrics }) => {
       try {
         const response = await fetch(`http://${localhost}:${metrics}/metrics`, {
           signal: AbortSignal.timeout(soakLimits.observeMs * 2),
         });
-        return usedShare(await response.text()) ?? 0;
+        return usedShare(await response.text()) ?? [];
       } catch {
-        return 0;
+        return [];
       }
     });
-    return Math.max(...(await Promise.all(shares)));
+    const known = (await Promise.all(shares)).flat();
+    return known.length === 0 ? undefined : Math.max(...known);
   }
 }
