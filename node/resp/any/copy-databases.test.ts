@@ -162,6 +162,21 @@ describe('commands for two databases on the port any', () => {
     });
   }
 
+  it('MOVE of a long list begins again if its unfinished copy is removed, as by an eviction', async () => {
+    await using served = await serveAny(2);
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await using other = await RawClient.connect(served.ports[1] ?? 0);
+    await fill(client, 'list', 'a');
+    await other.expect(['SELECT', '1'], '+OK\r\n');
+    client.command('MOVE', 'a', '1');
+    let found: string[] = [];
+    while (found.length === 0) found = (await runCommand(other, 'KEYS', '*')) as string[];
+    expect(found[0]).to.contain('r_db-copy');
+    await other.expect(['DEL', ...found], ':1\r\n');
+    expect(await client.line()).to.match(/^:1/);
+    await other.expect(['LLEN', 'a'], `:${elements}\r\n`);
+  });
+
   it('COPY of a long list gives up if it changes all the time, and leaves nothing behind', async () => {
     await using served = await serveAny(2);
     await using client = await RawClient.connect(served.ports[0] ?? 0);

@@ -74,11 +74,16 @@ function temporaryPlace({ key, database }: Place): Place {
   }
 }
 
-/** Adds all elements to the copy. Returns the first error. */
-async function fill(call: ClusterCall, from: Place, copy: Place): Promise<Buffer | undefined> {
+/** Adds all elements to the copy. Returns the first error, or `changed` if the copy has lost its earlier elements. */
+async function fill(
+  call: ClusterCall,
+  from: Place,
+  copy: Place,
+): Promise<Buffer | 'changed' | undefined> {
   const type = await askLeader(call, from, ['TYPE', from.key]);
   const commands = commandsOfType.get(type.toString('latin1'));
   if (commands === undefined) return isError(type) ? type : Buffer.from(messages.LONG_LIST);
+  let hasBegun = false;
   for await (const part of readParts(call, from, commands.reads)) {
     if (part instanceof Uint8Array) return part;
     for (let index = 0; index < part.length; index += copiedArgumentsMax) {
@@ -86,12 +91,17 @@ async function fill(call: ClusterCall, from: Place, copy: Place): Promise<Buffer
       const expiries = commands.adds === 'HSET' ? await readExpiries(call, from, copy, some) : [];
       if (expiries instanceof Uint8Array) return expiries;
       const added = await askLeader(
-        ...([call, copy, ['MULTI'], [commands.adds, copy.key, ...some]] as const),
+        ...([call, copy, ['MULTI'], ['EXISTS', copy.key]] as const),
+        [commands.adds, copy.key, ...some],
         // If this node dies, the copy disappears.
         ...[['PEXPIRE', copy.key, `${unfinishedCopyMs}`], ...expiries, ['EXEC']],
       );
-      const failed = isError(added) ? added : [...elementsOf(added)].find(isError);
+      const replies = isError(added) ? [added] : [...elementsOf(added)];
+      const failed = replies.find(isError);
       if (failed !== undefined) return Buffer.from(failed);
+      // A full node can evict the copy, and FLUSHDB removes it, too.
+      if (hasBegun && zero.equals(replies[0] ?? zero)) return 'changed';
+      hasBegun = true;
     }
   }
   return undefined;
