@@ -1,7 +1,8 @@
 /** The commands that create a key of a backup in another cluster. */
 import type { Words } from '@r-db/client/redis/command-buffer.ts';
+import { ReplyError } from '@r-db/client/redis/reply-parser.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
-import { ask, askList } from './ask-shard.ts';
+import { ask, askList, listIn } from './ask-shard.ts';
 import { elementsAtOnce } from './limits.ts';
 import type { LoadedKey, LoadedShard } from './loaded-shard.ts';
 import { streamCommands } from './stream-commands.ts';
@@ -82,10 +83,24 @@ function* scanElements(shard: LoadedShard, command: string, key: Uint8Array): Ge
 }
 
 function* listElements(shard: LoadedShard, key: Uint8Array): Generator<Buffer[]> {
-  for (let start = 0; ; start += elementsAtOnce) {
-    const words = ['LRANGE', key, start, start + elementsAtOnce - 1];
-    const elements = askList(shard, words) as Buffer[];
+  for (let start = 0; ; ) {
+    const elements = readRange(shard, key, { start, count: elementsAtOnce });
     if (elements.length === 0) return;
     yield elements;
+    start += elements.length;
   }
+}
+
+/** Returns fewer than `count` elements if they are too long for one reply. */
+function readRange(
+  shard: LoadedShard,
+  key: Uint8Array,
+  { start, count }: { readonly start: number; readonly count: number },
+): Buffer[] {
+  const words = ['LRANGE', key, start, start + count - 1];
+  const reply = ask(shard, words);
+  if (reply instanceof ReplyError && count > 1) {
+    return readRange(shard, key, { start, count: Math.floor(count / 2) });
+  }
+  return listIn(reply, words) as Buffer[];
 }

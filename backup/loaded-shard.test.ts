@@ -132,6 +132,35 @@ describe('a shard that is read by a backup', function () {
     expect(restored).to.deep.equal(['SET account secret']);
   });
 
+  /** Returns the commands that create all keys of the node again. */
+  async function commandsOfAll(): Promise<readonly (readonly string[])[]> {
+    using reader = node.host.readCopy(0) as CopyReader;
+    const shard = new LoadedShard();
+    await shard.load(decodeShard(encodeShard(read(reader, async () => {}))));
+    const commands = [...shard.keys(0)].flatMap((key) => [...commandsOf(shard, key)]);
+    return commands.map((words) => words.map(textOf));
+  }
+
+  const longElements = Array.from({ length: 180 }, (_, at) => String(at).padEnd(100_000, 'x'));
+
+  it('has commands for a list whose elements are too long for one reply', async () => {
+    const elements = ['short', ...longElements, 'last'];
+    for (const element of elements) await node.run('RPUSH', 'list', element);
+    const pushes = (await commandsOfAll()).filter(([name]) => name === 'RPUSH');
+    expect(pushes.flatMap((words) => words.slice(2)).join() === elements.join()).to.equal(true);
+  });
+
+  it('has commands for a hash whose fields are too long for the input window', async () => {
+    for (const field of longElements) await node.run('HSET', 'hash', field, 'value');
+    const [expiring = ''] = longElements;
+    await node.run('HPEXPIREAT', 'hash', '4102444800000', 'FIELDS', '1', expiring);
+    const commands = await commandsOfAll();
+    const pairs = commands.flatMap((words) => (words[0] === 'HSET' ? words.slice(2) : []));
+    expect(pairs.length).to.equal(2 * longElements.length);
+    const expiries = commands.filter(([name]) => name === 'HPEXPIREAT');
+    expect(expiries.map((words) => words.at(-1) === expiring)).to.deep.equal([true]);
+  });
+
   it('has commands that create a stream again which is too long for DUMP', async () => {
     const value = 'x'.repeat(100_000);
     for (let id = 1; id <= 180; id++) await node.run('XADD', 'stream', `${id}-1`, 'field', value);

@@ -81,12 +81,24 @@ export class LoadedShard {
   /** Runs a command in the database of `keys`, and returns its reply in the Redis protocol. */
   run(command: Buffer): Buffer {
     const engine = this.#loaded;
+    // Fields of a hash and names of consumers can be longer than the input window.
+    const isLong = command.length > engine.input.length;
+    const base = isLong ? engine.allocateBuffer(command.length) : engine.input.byteOffset;
+    if (base === 0) throw new BackupError('there is not enough memory to read a shard');
+    try {
+      engine.view(base, command.length).set(command);
+      return this.#execute({ base, bytes: command.length });
+    } finally {
+      if (isLong) engine.freeBuffer(base);
+    }
+  }
+
+  #execute({ base, bytes }: { readonly base: number; readonly bytes: number }): Buffer {
+    const engine = this.#loaded;
     const replies: Buffer[] = [];
-    engine.input.set(command);
-    const { byteOffset } = engine.input;
     for (let start = 0; ; start = engine.result.consumed) {
       const stop = engine.execute(
-        ...([this.#connection, byteOffset, start, command.length, 0, Date.now(), 0] as const),
+        ...([this.#connection, base, start, bytes, 0, Date.now(), 0] as const),
       );
       replies.push(Buffer.from(engine.output.slice(0, engine.result.outputEnd)));
       if (stop === Stop.LongValue) {
