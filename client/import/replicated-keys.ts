@@ -44,6 +44,11 @@ export type Execution =
   | { readonly kind: 'flush' }
   /** The cluster can execute it as it is. */
   | { readonly kind: 'execute'; readonly keys: readonly Buffer[] }
+  /** It can write a key in another database. The source must send the changed keys again. */
+  | {
+      readonly kind: 'transfer';
+      readonly changed: readonly { readonly database: number; readonly key: Buffer }[];
+    }
   /** The cluster might lack the command, or the keys are in several slots. So the source must send the keys again. */
   | { readonly kind: 'copy' };
 
@@ -55,6 +60,16 @@ export function planExecution(words: readonly Buffer[], database: number): Execu
   if (command === 'SELECT') return { kind: 'select', database: Number(first) };
   if (command === 'FLUSHALL' || command === 'FLUSHDB') return { kind: 'flush' };
   if (first === undefined) return { kind: 'copy' };
+  if (command === 'MOVE') {
+    const changed = [database, Number(second)].map((one) => ({ database: one, key: first }));
+    return { kind: 'transfer', changed };
+  }
+  if (command === 'COPY' && second !== undefined) {
+    const options = words.slice(3).map((word) => word.toString().toUpperCase());
+    const at = options.lastIndexOf('DB');
+    const target = at < 0 ? database : Number(options[at + 1]);
+    return { kind: 'transfer', changed: [{ database: target, key: second }] };
+  }
   if (oneKey.has(command)) return { kind: 'execute', keys: [first] };
   if (manyKeys.has(command)) return { kind: 'execute', keys: words.slice(1) };
   if (command === 'XGROUP' && second !== undefined) return { kind: 'execute', keys: [second] };

@@ -30,8 +30,10 @@ describe('commands of a live source', () => {
         },
       },
       source: {
-        call: async (...words): Promise<Reply> =>
-          words[0] === 'EXEC' ? ['OK', dumped, 60_000, 'master_repl_offset:500'] : 'QUEUED',
+        call: async (...words): Promise<Reply> => {
+          if (words[0] === 'COMMAND') return [Buffer.from(String(words[3]))];
+          return words[0] === 'EXEC' ? ['OK', dumped, 60_000, 'master_repl_offset:500'] : 'QUEUED';
+        },
       },
       report: new ImportReport(),
     });
@@ -60,5 +62,16 @@ describe('commands of a live source', () => {
     const sent = await apply(500, commands);
     const copy = ['DEL session', 'SET session copied PXAT TIME'];
     expect(sent).to.deep.equal([first, ...copy, first, extension]);
+  });
+
+  it('lead to a new copy in the database to which they take a key', async () => {
+    const copyOf = (key: string) => [`DEL ${key}`, `SET ${key} copied PXAT TIME`];
+    expect(await apply(0, [[100, 'MOVE one 3']])).to.deep.equal([
+      ...copyOf('one'),
+      ...['SELECT 3', ...copyOf('one'), 'SELECT 0'],
+    ]);
+    expect(await apply(0, [[100, 'COPY one db replace db 3']])).to.deep.equal([
+      ...['SELECT 3', ...copyOf('db'), 'SELECT 0'],
+    ]);
   });
 });

@@ -79,6 +79,8 @@ export class StreamWriter {
       else if (copied.length < execution.keys.length) {
         await this.#copy(this.#database, execution.keys);
       }
+    } else if (execution.kind === 'transfer') {
+      for (const { database, key } of execution.changed) await this.#copy(database, [key]);
     } else if (execution.kind === 'copy') await this.#copyKeysOf(words);
     this.#sent = offset;
   }
