@@ -7,6 +7,8 @@ export const stringBytesMax = 64 * MiB;
 /** A long collection is written in parts with about so many bytes and elements. */
 export const partBytes = 256 * 1024;
 export const partElementsMax = 1_000;
+/** The cluster refuses a command with more words. Then its keys are copied instead. */
+export const commandWordsMax = 8_193;
 /** Connections to each node. Several of them use several of its threads. */
 export const connectionsPerNode = 2;
 /** Time between two lines about the progress. */

@@ -9,6 +9,7 @@ import { readIntegerSet, readListpack, readZiplist, readZipmap } from './packed-
 import { skipModuleValue } from './rdb-modules.ts';
 import { readStream, streamVersions } from './rdb-streams.ts';
 import { readLength, readLongString, readString } from './rdb-strings.ts';
+import { shortParts } from './short-parts.ts';
 
 export type ValueType = 'string' | 'list' | 'set' | 'hash' | 'sorted set' | 'stream';
 
@@ -112,13 +113,16 @@ export async function readValue(
     await emit({ type: 'string', elements: [value] });
     return undefined;
   }
+  const emitShort: EmitPart = async (part) => {
+    for (const short of shortParts(part)) await emit(short);
+  };
   const encoding = encodings[rdbType];
   if (encoding !== undefined) {
-    await readCollection(reader, encoding, emit);
+    await readCollection(reader, encoding, emitShort);
     return undefined;
   }
   const readHash = (isValkey ? valkeyHashes : redisHashes)[rdbType];
-  if (readHash !== undefined) await readHash(reader, emit);
+  if (readHash !== undefined) await readHash(reader, emitShort);
   else if (rdbType in streamVersions) {
     const payload = await readStream(reader, rdbType);
     if (payload === undefined) return { reason: 'a stream is longer than 64 MiB' };

@@ -1,5 +1,6 @@
 /** Finds the keys of commands that a live source has executed, and how a cluster can execute them. */
 import { keyToSlot } from '@r-db/proto/slots.ts';
+import { commandWordsMax } from './limits.ts';
 
 /** Commands about connections, messages and scripts. They change no keys. */
 const withoutKeys = new Set('PING REPLCONF MULTI EXEC PUBLISH SPUBLISH SCRIPT'.split(' '));
@@ -59,7 +60,7 @@ export function planExecution(words: readonly Buffer[], database: number): Execu
   if (withoutKeys.has(command)) return { kind: 'ignore' };
   if (command === 'SELECT') return { kind: 'select', database: Number(first) };
   if (command === 'FLUSHALL' || command === 'FLUSHDB') return { kind: 'flush' };
-  if (first === undefined) return { kind: 'copy' };
+  if (first === undefined || words.length > commandWordsMax) return { kind: 'copy' };
   if (command === 'MOVE') {
     const changed = [database, Number(second)].map((one) => ({ database: one, key: first }));
     return { kind: 'transfer', changed };

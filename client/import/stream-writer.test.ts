@@ -74,4 +74,9 @@ describe('commands of a live source', () => {
       ...['SELECT 3', ...copyOf('db'), 'SELECT 0'],
     ]);
   });
+
+  it('lead to a new copy if they have more arguments than the cluster accepts', async () => {
+    const sent = await apply(0, [[100, `SADD set${' member'.repeat(8_192)}`]]);
+    expect(sent.map((command) => command.slice(0, 7))).to.deep.equal(['DEL set', 'SET set']);
+  });
 });
