@@ -9,6 +9,7 @@ import type { CutOver } from './cut-over.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
 import { lagBytesMax, offsetPollMs, pauseMs } from './limits.ts';
+import { harmsOtherMasters } from './replicated-keys.ts';
 import type { ReplicationLink } from './replication-link.ts';
 import { offsetIn } from './source-keys.ts';
 import { StreamWriter } from './stream-writer.ts';
@@ -22,6 +23,8 @@ export interface FollowOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   readonly cutOver: CutOver;
+  /** Other masters of a Redis Cluster have further keys. */
+  readonly hasOtherMasters: boolean;
 }
 
 /**
@@ -46,7 +49,7 @@ export async function followServer(
   const measuring = measureLag(source, stream, { progress, signal });
   const takingOver = takeOver({ address, source, cluster, stream, progress, cutOver, signal });
   try {
-    await Promise.race([applyCommands(link, stream), measuring, takingOver]);
+    await Promise.race([applyCommands(link, stream, options), measuring, takingOver]);
   } finally {
     isEnding.abort();
     // The end of the connections ends all three.
@@ -54,9 +57,21 @@ export async function followServer(
   }
 }
 
-async function applyCommands(link: ReplicationLink, stream: StreamWriter): Promise<void> {
+async function applyCommands(
+  link: ReplicationLink,
+  stream: StreamWriter,
+  { hasOtherMasters }: FollowOptions,
+): Promise<void> {
   for await (const commands of link.commands()) {
-    for (const command of commands) await stream.apply(command);
+    for (const command of commands) {
+      if (hasOtherMasters && harmsOtherMasters(command.words)) {
+        throw new RdbError(
+          'INVALID',
+          `a master has executed ${command.words[0]}, which an import of several masters can't repeat: import again with --flush, while nobody flushes or moves slots`,
+        );
+      }
+      await stream.apply(command);
+    }
     link.applied = stream.applied;
   }
 }

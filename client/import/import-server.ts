@@ -8,7 +8,7 @@ import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
 import { requireMaster } from './source-keys.ts';
 
-export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver'> {
+export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver' | 'hasOtherMasters'> {
   /** Resolves when the cluster should take over. Until then, the import follows the source. */
   readonly cutOver: Promise<void>;
 }
@@ -22,12 +22,13 @@ export async function importMasters(
   options: ServerImportOptions,
 ): Promise<void> {
   const cutOver = new CutOver(options.cutOver, masters.length);
+  const hasOtherMasters = masters.length > 1;
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
   await Promise.all(
     masters.map((master) =>
-      importMaster(master, { ...options, cutOver, signal }).catch((error: unknown) =>
-        failure.abort(error),
+      importMaster(master, { ...options, cutOver, signal, hasOtherMasters }).catch(
+        (error: unknown) => failure.abort(error),
       ),
     ),
   );

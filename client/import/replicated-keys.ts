@@ -33,6 +33,13 @@ const existingKey = new Set(
 export const needsKey = (words: readonly Buffer[]): boolean =>
   existingKey.has(String(words[0]).toUpperCase());
 
+/**
+ * Whether the command of one master could cost the keys of others. A flush would delete them. After a key
+ * has moved between masters, the `DEL` of the old one can arrive last.
+ */
+export const harmsOtherMasters = (words: readonly Buffer[]): boolean =>
+  ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING'].includes(String(words[0]).toUpperCase());
+
 /** Commands that the port `any` splits. */
 const manyKeys = new Set('DEL UNLINK'.split(' '));
 

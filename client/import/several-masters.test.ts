@@ -115,4 +115,29 @@ describe('an import of several masters', function () {
     const commands = ['CLIENT PAUSE 600000 WRITE', 'CLIENT UNPAUSE'];
     expect(await pausesOf('other')).to.deep.equal([commands, commands]);
   });
+
+  for (const command of [['FLUSHALL'], ['FLUSHDB'], ['RESTORE-ASKING', 'key', '0', 'value']]) {
+    it(`stops at ${command[0]}, which would cost keys of other masters`, async () => {
+      await using target = await start('equal');
+      await using one = await start('equal');
+      await using other = await FakeSource.start({
+        ...{ file, commands: [command] },
+        answer: ([name]) => (name === 'COMMAND' ? `*1\r\n${bulk('key')}` : undefined),
+      });
+      const addressOf = ({ url }: FakeSource) => ({
+        host: '127.0.0.1',
+        port: Number(new URL(url).port),
+      });
+      const options = { report: new ImportReport(), replaces: false, timeoutMs: 10_000, signal };
+      const writer = {
+        ...{ write: async () => undefined, settle: async () => undefined },
+        connectAgain: () => RedisConnection.open(addressOf(target), options),
+      } as unknown as ClusterWriter;
+      const failure = await importMasters([one, other].map(addressOf), {
+        ...{ ...options, writer, cutOver: Promise.resolve() },
+      }).catch((error: Error) => error);
+      expect(String(failure)).to.contain(`has executed ${command[0]}`);
+      expect(target.received.filter((text) => text.startsWith('FLUSH'))).to.deep.equal([]);
+    });
+  }
 });
