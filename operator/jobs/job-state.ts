@@ -45,6 +45,10 @@ export function readJobState(job: KubernetesObject, pods: readonly KubernetesObj
   };
 }
 
+/** True if the Job exists and has not ended. */
+export const isRunning = (job: KubernetesObject | undefined): boolean =>
+  job !== undefined && readJobState(job, []).kind === 'running';
+
 /** Times are texts here, because the objects are plain JSON. */
 interface Texts {
   readonly startTime?: string;

@@ -86,4 +86,16 @@ describe('hibernation', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
     expect(pods().map(({ spec }) => usesVolume(spec))).to.deep.equal([false, false, false]);
   });
+
+  it('waits for the end of a restore, because its Job never runs twice', async () => {
+    world.create({ persistence, restoreFrom: { from: { claimName: 'backups' } } });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(3);
+    world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '' });
+    await world.settle();
+    expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(0);
+    expect(world.reasonOf('Restored')).to.equal('RestoreComplete');
+  });
 });

@@ -15,16 +15,21 @@ import { allNodesServe } from '../plan/serving-copies.ts';
 import type { SpecRestore } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
 
+/** Adds the Job of an unfinished restore to the findings. Call this before the other phases. */
+export async function findRestoreJob({ cluster, findings }: Context, view: View): Promise<void> {
+  if (cluster.spec.restoreFrom === undefined || wasRestored(cluster)) return;
+  const { namespace, name } = cluster.metadata;
+  const job = await view.get(resourceTypes.Job, { namespace, name: objectNames(name).restoreJob });
+  // The Job of an earlier cluster with this name has filled only that one.
+  if (job !== undefined && isOwn(cluster, job)) findings.restoreJob = job;
+}
+
 export async function restoreOnce(context: Context, view: View): Promise<void> {
   const { cluster, findings } = context;
   const { restoreFrom } = cluster.spec;
   if (restoreFrom === undefined || wasRestored(cluster)) return;
-  const { namespace, name } = cluster.metadata;
-  const key = { namespace, name: objectNames(name).restoreJob };
-  const job = await view.get(resourceTypes.Job, key);
-  // The Job of an earlier cluster with this name has filled only that one.
-  if (job !== undefined && isOwn(cluster, job)) {
-    findings.restoreJob = job;
+  const job = findings.restoreJob;
+  if (job !== undefined) {
     const state = readJobState(job, await view.listOfCluster(resourceTypes.Pod, keyOf(cluster)));
     if (state.kind === 'running') findings.restoreObstacle = await explainStart(context, state);
     return;
