@@ -163,7 +163,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await recreateLeases(context);
     await replaceNextPod(context);
     await spreadPods(context);
-    await autoscale(context);
+    await autoscale(context, view);
     await splitShards(context);
     await restoreOnce(context, view);
   } catch (error) {

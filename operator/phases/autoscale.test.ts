@@ -125,4 +125,18 @@ describe('autoscaling', () => {
     await passMinutes(3, 1.5);
     expect(world.api.writes).to.have.length(writes);
   });
+
+  for (const work of ['a restore', 'an import']) {
+    it(`removes no nodes while ${work} writes to them`, async () => {
+      const restore = work === 'a restore' && { restoreFrom: { from: { claimName: 'backups' } } };
+      world.create({ nodes: 4, shards: 12, autoscaling, ...restore });
+      if (!restore) world.createImport({ server: { name: 'old', key: 'url' } });
+      await world.settle();
+      await passMinutes(13, 0.5);
+      expect(scalingEvents()).to.deep.equal([]);
+      world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '' });
+      await passMinutes(2, 0.5);
+      expect(scalingEvents()).to.deep.equal(['RemovingNodes']);
+    });
+  }
 });

@@ -2,8 +2,13 @@
  * Chooses the number of nodes of a cluster with `spec.autoscaling`. The status keeps the decision, and
  * the next reconcile carries it out. So a restart of the operator neither loses nor repeats it.
  */
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { labelNames } from '@r-db/proto/leases.ts';
 import { timeText } from '../condition-format.ts';
+import { isRunning } from '../jobs/job-state.ts';
+import { keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
+import type { View } from '../object-api.ts';
 import { sampleOf } from '../plan/load-history.ts';
 import {
   type NodeCountDecision,
@@ -17,7 +22,7 @@ import type { Autoscaling } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
 
-export async function autoscale(context: Context): Promise<void> {
+export async function autoscale(context: Context, view: View): Promise<void> {
   const { cluster, findings, nowMs } = context;
   const { autoscaling } = cluster.spec;
   if (autoscaling === undefined) {
@@ -33,6 +38,9 @@ export async function autoscale(context: Context): Promise<void> {
   if (decision === undefined) {
     return;
   }
+  if (decision.reason === 'LowLoad' && (await isBeingFilled(context, view))) {
+    return;
+  }
   await reportDecision(context, decision);
   if (decision.nodes !== nodes) {
     const lastChange = `From ${nodes} to ${decision.nodes} nodes: ${decision.message}`;
@@ -41,6 +49,18 @@ export async function autoscale(context: Context): Promise<void> {
       autoscaling: { ignoredNodes, lastChangeTime: timeText(nowMs), lastChange },
     };
   }
+}
+
+/**
+ * True while a restore or an import runs. Then the load is low because data is still missing. The Job would
+ * also fail with its connection to a removed node.
+ */
+async function isBeingFilled({ cluster }: Context, view: View): Promise<boolean> {
+  const jobs = await view.listOfCluster(resourceTypes.Job, keyOf(cluster));
+  return jobs.some((job) => {
+    const component = job.metadata.labels?.[labelNames.component];
+    return (component === 'restore' || component === 'import') && isRunning(job);
+  });
 }
 
 /** Fills in the target that depends on other fields. */
