@@ -10,6 +10,7 @@ import { accessLimits } from '../access/limits.ts';
 import type { User } from '../access/user.ts';
 import { type CommandRow, canWrite } from '../engine/command-table/command-row.ts';
 import { engineLimits } from '../engine/limits.ts';
+import { messages } from '../engine/reply-texts.ts';
 import type { ScriptRunner } from '../scripts/script-runner.ts';
 import { CommandReader } from './any/command-reader.ts';
 import { encodeCommand } from './any/encode-command.ts';
@@ -300,6 +301,7 @@ function fullName({ name, runs }: CommandRow): string | undefined {
 }
 
 function findUsersProblem(user: User): string | undefined {
+  if (reader.hasTooManyArguments) return messages.TOO_MANY_ARGUMENTS.slice(1).trimEnd();
   const row = reader.row();
   if (row === undefined) {
     const words = allWords();

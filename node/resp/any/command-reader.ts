@@ -2,6 +2,7 @@
 import { crc16 } from '@r-db/proto/slots.ts';
 import { firstStream, keysBehindStreams } from '../../engine/command-table/stream-keys.ts';
 import { slotOfDatabase } from '../../engine/database-functions.ts';
+import { engineLimits } from '../../engine/limits.ts';
 import { type CommandRow, commands } from '../../engine/redis-commands.ts';
 
 const star = 0x2a;
@@ -14,6 +15,7 @@ const invalid = -1;
 const incomplete = -2;
 /** Longer numbers are never valid in a frame. */
 const digitsMax = 10;
+const { argumentsMax, commandArgumentsMax } = engineLimits;
 
 /** Reads one command after the other. The fields describe the last one. */
 export class CommandReader {
@@ -26,7 +28,7 @@ export class CommandReader {
    * missing. 0: it is no valid frame.
    */
   needed = 0;
-  /** Start and end of each argument. */
+  /** Start and end of each argument. Of a command with too many arguments, only the first ones. */
   readonly bounds: number[] = [];
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
@@ -43,6 +45,7 @@ export class CommandReader {
     this.needed = 0;
     const count = this.#readNumber(star);
     if (count <= 0) return this.#fail(start, count === incomplete ? length + 1 : 0);
+    if (count > argumentsMax) return this.#fail(start, 0);
     const { bounds } = this;
     for (let index = 0; index < count; index++) {
       const argumentLength = this.#readNumber(dollar);
@@ -53,9 +56,10 @@ export class CommandReader {
       if (from + argumentLength + 2 > length) {
         return this.#fail(start, from + argumentLength + 2);
       }
+      this.#at = from + argumentLength + 2;
+      if (index >= commandArgumentsMax) continue;
       bounds[2 * index] = from;
       bounds[2 * index + 1] = from + argumentLength;
-      this.#at = from + argumentLength + 2;
     }
     this.count = count;
     this.end = this.#at;
@@ -89,8 +93,14 @@ export class CommandReader {
     return value;
   }
 
-  /** Returns the row of the command in the command table. */
+  /** Whether the engine refuses the command. An object for each argument could need hundreds of megabytes. */
+  get hasTooManyArguments(): boolean {
+    return this.count > commandArgumentsMax;
+  }
+
+  /** Returns the row of the command in the command table. Undefined: it is unknown, or has too many arguments. */
   row(): CommandRow | undefined {
+    if (this.hasTooManyArguments) return undefined;
     const [start = 0, end = 0] = this.bounds;
     return findCommand(this.#bytes, start, end);
   }
