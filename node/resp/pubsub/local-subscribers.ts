@@ -103,10 +103,12 @@ export class LocalSubscribers {
 
   /** Returns false if the rest must wait for the next turn. */
   #advance(delivery: Delivery): boolean {
-    const { time } = this.#options;
+    const { interest, time } = this.#options;
     for (;;) {
       const { listeners, frames } = delivery;
       if (listeners === undefined || frames === undefined) {
+        // Patterns take their time also if none of them matches.
+        if (interest.size('pattern') > 0 && time.isOverAfter(0)) return false;
         const next = delivery.recipients.next();
         if (next.done === true) return true;
         delivery.listeners = next.value[0].entries();

@@ -33,6 +33,7 @@ export class NodeInterest {
   /** Steps of matching patterns since the last reset. */
   matchSteps = 0;
   readonly #threads: number;
+  readonly #onMatched: (steps: number) => void;
   readonly #channels = new Map<string, Listeners>();
   readonly #shardChannels = new Map<string, Listeners>();
   readonly #monitors = new Map<string, Listeners>();
@@ -40,8 +41,10 @@ export class NodeInterest {
   /** The patterns that match a channel, for channels with recent messages. */
   readonly #matches = new Map<string, readonly Pattern[]>();
 
-  constructor(threads: number) {
+  /** `onMatched` gets the work of each match with the patterns, also of one that took too long. */
+  constructor(threads: number, onMatched: (steps: number) => void) {
     this.#threads = threads;
+    this.#onMatched = onMatched;
   }
 
   change(thread: number, { kind, name, by }: InterestChange): void {
@@ -123,13 +126,21 @@ export class NodeInterest {
     for (const pattern of this.#patterns.values()) {
       pattern.glob.begin(text, 0, text.length);
       const matches = pattern.glob.advance(steps);
-      if (matches === undefined) return undefined;
+      if (matches === undefined) {
+        this.#addSteps(stepsMax);
+        return undefined;
+      }
       if (matches) found.push(pattern);
       steps -= pattern.glob.steps + stepsOfPattern;
     }
-    this.matchSteps += stepsMax - steps;
+    this.#addSteps(stepsMax - steps);
     if (this.#matches.size >= serverLimits.matchedChannelsKept) this.#matches.clear();
     if (channel.length <= serverLimits.matchedChannelBytesMax) this.#matches.set(channel, found);
     return found;
+  }
+
+  #addSteps(steps: number): void {
+    this.matchSteps += steps;
+    this.#onMatched(steps);
   }
 }

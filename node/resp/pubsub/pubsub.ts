@@ -42,6 +42,8 @@ export interface PubSubOptions {
 
 /** Steps of matching patterns that take as long as an argument of a command. */
 const stepsOfWork = 128;
+/** The same for a byte of commands. */
+const stepsOfByte = 16;
 /** Memory of a message in a queue, in addition to its text. */
 const publicationBytes = 200;
 /** Memory of a subscription: for the client, and in each thread in addition to the name. */
@@ -87,7 +89,9 @@ export class PubSub {
 
   constructor(options: PubSubOptions) {
     const { engine, time, ports } = options;
-    const interest = new NodeInterest(ports.length);
+    const interest = new NodeInterest(ports.length, (steps) =>
+      time.isOverAfter(steps / stepsOfByte),
+    );
     this.#options = options;
     this.interest = interest;
     this.#local = new LocalSubscribers({
@@ -219,11 +223,14 @@ export class PubSub {
 
   /** `isForNodes`: the replication home must send the message to the other nodes. */
   #sendToThreads(publication: Publication, isForNodes: boolean): void {
-    const { ports, thread } = this.#options;
+    const { ports, thread, time } = this.#options;
     const { channel, isSharded } = publication;
+    const hasPatterns = !isSharded && this.interest.size('pattern') > 0;
     for (let to = 0; to < ports.length; to++) {
       const goesToNodes = isForNodes && to === replicationHome;
-      if (!goesToNodes && !this.interest.hasReceivers(to, channel, isSharded)) continue;
+      // Without time for the patterns, the thread gets the message, and matches them when it delivers it.
+      const isSent = goesToNodes || (hasPatterns && time.isOverAfter(0));
+      if (!isSent && !this.interest.hasReceivers(to, channel, isSharded)) continue;
       this.#count('queuedBytes', publication);
       if (to === thread) this.#local.deliver(publication);
       else this.#mesh.send(to, { ...publication, isForNodes: goesToNodes });
