@@ -247,6 +247,11 @@ export const serverLimits = {
    */
   copiedElements: 1000,
   copiedArgumentsMax: 1000,
+  /**
+   * Replies that COPY and MOVE keep between their steps without counting them. Shorter: versions of keys count, so a value that
+   * needs all the room never gets it.
+   */
+  uncountedStepBytes: kibibyte,
   /** After this time, an unfinished copy of such a collection disappears, because its node has died. */
   unfinishedCopyMs: 60_000,
   /** Buffer for the merged replies of a chunk. Longer replies get their own. */

@@ -1,6 +1,7 @@
 /** Sends commands for one key to its leader, for commands of the port `any` that take several steps. */
 import { slotInDatabase } from '../../engine/database-functions.ts';
-import type { ClusterCall } from './cluster-call.ts';
+import { serverLimits } from '../../runtime/limits.ts';
+import type { ClusterCall, ClusterCommand } from './cluster-call.ts';
 import { encodeCommand } from './encode-command.ts';
 import { replyEnd } from './reply-end.ts';
 
@@ -18,17 +19,31 @@ export const isError = (reply: Uint8Array): boolean => reply.length === 0 || rep
 /** `$-1`, `*-1`. */
 export const isNull = (reply: Uint8Array): boolean => reply[1] === minus;
 
+/** The call of a command that takes several steps. */
+export interface StepsCall extends ClusterCall {
+  /** Length of the longest reply so far. The next steps need its bytes, so the router counts them until the end. */
+  heldBytes: number;
+}
+
+/** Makes a command whose steps can use `askLeader`. */
+export function inSteps(command: (call: StepsCall) => Promise<Uint8Array>): ClusterCommand {
+  return (given) => {
+    const call = { ...given, heldBytes: 0 };
+    return command(call).finally(() => call.router.release(call.heldBytes));
+  };
+}
+
 /** Sends a command, or a transaction from MULTI to EXEC. Returns the last reply. */
 export function askLeader(
-  call: ClusterCall,
+  call: StepsCall,
   { key, database }: Place,
   ...commands: Words[]
 ): Promise<Buffer> {
-  const { router, isGone } = call;
+  const { router, isGone, heldBytes } = call;
   const slot = slotInDatabase(key, database);
   return new Promise((resolve) => {
     router.send({
-      ...{ firstSlot: slot, lastSlot: slot, database, protocol: 2, count: 1 },
+      ...{ firstSlot: slot, lastSlot: slot, database, protocol: 2, count: 1, heldBytes },
       commands: Buffer.concat(commands.map(encodeCommand)),
       // Only requests with writes are always executed by the leader of their shard.
       writes: true,
@@ -38,7 +53,9 @@ export function askLeader(
       onReplies: (replies) => {
         let last = 0;
         for (let end = 0; end < replies.length; end = replyEnd(replies, end)) last = end;
-        router.release(replies.length);
+        const isLong = replies.length > serverLimits.uncountedStepBytes;
+        if (isLong) call.heldBytes = Math.max(heldBytes, replies.length);
+        router.release(replies.length - (call.heldBytes - heldBytes));
         resolve(Buffer.from(replies.subarray(last)));
       },
     });
@@ -46,7 +63,7 @@ export function askLeader(
 }
 
 /** Returns the version of a key, or the reply if there is none: an error, or a null. */
-export async function readVersion(call: ClusterCall, place: Place): Promise<string | Buffer> {
+export async function readVersion(call: StepsCall, place: Place): Promise<string | Buffer> {
   const found = await askLeader(call, place, ['OBJECT', 'VERSION', place.key]);
   return isError(found) || isNull(found) ? found : found.toString('latin1', 1, found.length - 2);
 }

@@ -8,8 +8,15 @@ import type { CommandRow } from '../../engine/redis-commands.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { parseInteger, word } from '../commands/command.ts';
 import { findDatabaseProblem, findMoveProblem } from '../commands/other-databases.ts';
-import { askLeader, isError, isNull, type Place, readVersion } from './ask-leader.ts';
-import type { ClusterCall, ClusterCommand } from './cluster-call.ts';
+import {
+  askLeader,
+  inSteps,
+  isError,
+  isNull,
+  type Place,
+  readVersion,
+  type StepsCall,
+} from './ask-leader.ts';
 import { copyElements, isTooLong } from './copy-elements.ts';
 import { replyEnd } from './reply-end.ts';
 
@@ -25,7 +32,7 @@ export const takesSteps = ({ name }: CommandRow): boolean => name === 'MOVE' || 
 
 /** Copies a key. Returns its version, or the reply if there is nothing more to do. */
 async function copy(
-  call: ClusterCall,
+  call: StepsCall,
   from: Place,
   to: Place,
   replaces: boolean,
@@ -62,7 +69,7 @@ async function copy(
   return Buffer.from('-TRYAGAIN the key changes all the time, try again later\r\n');
 }
 
-export const copyKey: ClusterCommand = async (call) => {
+export const copyKey = inSteps(async (call) => {
   const [, source = Buffer.alloc(0), target = source, ...options] = call.words;
   let { database } = call;
   let replaces = false;
@@ -85,9 +92,9 @@ export const copyKey: ClusterCommand = async (call) => {
   }
   const copied = await copy(call, from, to, replaces);
   return typeof copied === 'string' ? one : copied;
-};
+});
 
-export const moveKey: ClusterCommand = async (call) => {
+export const moveKey = inSteps(async (call) => {
   const { words, database } = call;
   const problem = findMoveProblem(words, database);
   if (problem !== undefined) return Buffer.from(`-${problem}\r\n`);
@@ -108,4 +115,4 @@ export const moveKey: ClusterCommand = async (call) => {
     if (!isNull(deleted)) return one;
   }
   return Buffer.from('-TRYAGAIN the key changes all the time, so both databases have it now\r\n');
-};
+});

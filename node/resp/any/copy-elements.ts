@@ -7,8 +7,15 @@ import { randomUUID } from 'node:crypto';
 import { slotInDatabase } from '../../engine/database-functions.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { askLeader, isError, isNull, type Place, readVersion, type Words } from './ask-leader.ts';
-import type { ClusterCall } from './cluster-call.ts';
+import {
+  askLeader,
+  isError,
+  isNull,
+  type Place,
+  readVersion,
+  type StepsCall,
+  type Words,
+} from './ask-leader.ts';
 import { elementsOf } from './reply-end.ts';
 import { numberOf } from './split-command.ts';
 
@@ -44,7 +51,7 @@ const textOf = (reply: Uint8Array): Uint8Array =>
  * whether an existing key is replaced.
  */
 export async function copyElements(
-  call: ClusterCall,
+  call: StepsCall,
   from: Place,
   to: Place,
   replaces: boolean,
@@ -76,7 +83,7 @@ function temporaryPlace({ key, database }: Place): Place {
 
 /** Adds all elements to the copy. Returns the first error, or `changed` if the copy has lost its earlier elements. */
 async function fill(
-  call: ClusterCall,
+  call: StepsCall,
   from: Place,
   copy: Place,
 ): Promise<Buffer | 'changed' | undefined> {
@@ -109,7 +116,7 @@ async function fill(
 
 /** Yields the arguments that add the elements to another collection, in parts. Or an error, which is the last part. */
 async function* readParts(
-  call: ClusterCall,
+  call: StepsCall,
   from: Place,
   command: string,
 ): AsyncGenerator<Words | Buffer> {
@@ -145,7 +152,7 @@ const swapPairs = (words: readonly Uint8Array[]): Uint8Array[] =>
 
 /** Returns commands that give the fields of a copy the expiries of the original ones. */
 async function readExpiries(
-  call: ClusterCall,
+  call: StepsCall,
   from: Place,
   copy: Place,
   pairs: Words,
@@ -171,7 +178,7 @@ interface FinishedCopy {
 
 /** Gives the copy its expiry and its name. Returns the reply to the client if it can't. */
 async function finish(
-  call: ClusterCall,
+  call: StepsCall,
   { from, version, copy, to, replaces }: FinishedCopy,
 ): Promise<'copied' | 'changed' | Buffer> {
   const expiry = await askLeader(call, from, ['PEXPIRETIME', from.key]);

@@ -50,6 +50,8 @@ export interface ClientRequest {
   readonly isTransaction?: boolean;
   /** The client wants a redirect if another node leads the slots. */
   readonly isRedirected?: boolean;
+  /** Bytes that the router counts for the client already. Replies up to this length always have room. */
+  readonly heldBytes?: number;
   /** The client has closed its connection. */
   readonly isGone: boolean;
   /** The client has closed its side of the connection. Then a write doesn't wait for a leader, because a newer one can come first. */
@@ -250,7 +252,7 @@ export class RequestRouter implements Forwarding {
       case 'executed':
         if (routed.isRedirected(replies)) {
           this.#retry(routed);
-        } else if (this.#hasRoom(replies.length)) {
+        } else if (this.#hasRoom(replies.length, routed.request.heldBytes ?? 0)) {
           this.#end(routed, replies);
         } else {
           // The leader must repeat the replies later. It may have forgotten them, but not the writes.
@@ -278,8 +280,9 @@ export class RequestRouter implements Forwarding {
   }
 
   /** Returns false if too many replies wait for their clients. A single one always fits. */
-  #hasRoom(bytes: number): boolean {
-    return this.#heldBytes === 0 || this.#heldBytes + bytes <= this.#options.replyBytesMax;
+  #hasRoom(bytes: number, ownBytes: number): boolean {
+    const others = this.#heldBytes - ownBytes;
+    return others === 0 || bytes <= ownBytes || others + bytes <= this.#options.replyBytesMax;
   }
 
   /** Whether half of the room for replies is in use. */
