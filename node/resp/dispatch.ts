@@ -99,7 +99,11 @@ export function isForeign(name: string): boolean {
 }
 
 /** What commands in JavaScript copy, decode, quote or keep is bounded here, for all of them. */
-function sizeProblem({ isLong }: ServerCommand, bytes: number, count: number): string | undefined {
+export function sizeProblem(
+  { isLong }: ServerCommand,
+  bytes: number,
+  count: number,
+): string | undefined {
   const calledBytesMax = isLong ? serverLimits.longCallBytesMax : serverLimits.calledBytesMax;
   const calledArgumentsMax = isLong ? count : engineLimits.calledArgumentsMax;
   if (bytes > calledBytesMax) return `more than ${calledBytesMax} bytes of arguments`;

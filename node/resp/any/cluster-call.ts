@@ -23,15 +23,15 @@ export type NodeCall = Pick<ClusterCall, 'protocol' | 'database' | 'router' | 'i
 export type ClusterCommand = (call: ClusterCall) => Promise<Uint8Array>;
 
 /**
- * Sends a command to the leader of a shard. It covers only this shard. The reply is empty if another
+ * Sends an encoded command to the leader of a shard. It covers only this shard. The reply is empty if another
  * shard has some of the slots now.
  */
 export function askShard(
   call: ClusterCall,
   slots: SlotRange,
-  words: readonly (string | Uint8Array)[],
+  command: Uint8Array,
 ): Promise<Uint8Array> {
-  return sendCommand(call, words, slots);
+  return sendCommand(call, command, slots);
 }
 
 /**
@@ -43,20 +43,21 @@ export async function askOtherNodes(
   words: readonly (string | Uint8Array)[],
 ): Promise<Uint8Array[]> {
   const nodes = call.router.otherNodes();
+  const command = encodeCommand(words);
   const replies = await Promise.all(
-    nodes.map((node) => sendCommand(call, words, { firstSlot: 0, lastSlot: 0, node })),
+    nodes.map((node) => sendCommand(call, command, { firstSlot: 0, lastSlot: 0, node })),
   );
   return replies.filter(({ length }) => length > 0);
 }
 
 function sendCommand(
   { protocol, database, router, isGone }: NodeCall,
-  words: readonly (string | Uint8Array)[],
+  command: Uint8Array,
   target: Pick<ClientRequest, 'firstSlot' | 'lastSlot' | 'node'>,
 ): Promise<Uint8Array> {
   return new Promise((resolve) => {
     router.send({
-      ...{ ...target, protocol, database, count: 1, writes: false, commands: encodeCommand(words) },
+      ...{ ...target, protocol, database, count: 1, writes: false, commands: command },
       get isGone() {
         return isGone();
       },

@@ -1,8 +1,9 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { readReply } from '../../server/testing/expect-replies.ts';
-import type { RawClient } from '../../server/testing/raw-client.ts';
-import { withNodes } from '../../server/testing/serve-any.ts';
+import { serverLimits } from '../../runtime/limits.ts';
+import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
+import { RawClient } from '../../server/testing/raw-client.ts';
+import { serveAny, withNodes } from '../../server/testing/serve-any.ts';
 
 const keys = Array.from({ length: 60 }, (_, index) => `key${index}`);
 
@@ -80,4 +81,26 @@ describe('commands without keys on the port any', () => {
         await client.expect(['OBJECT', 'REFCOUNT', key], ':1\r\n');
       }
     }));
+
+  it('refuse long arguments before all shards get a copy of them', () =>
+    withNodes(async ({ nodes }, client) => {
+      const long = 'a'.repeat(serverLimits.longCallBytesMax);
+      for (const name of ['KEYS', 'FLUSHALL', 'FLUSHDB', 'SCAN', 'INFO']) {
+        const reply = await runCommand(client, name, long);
+        expect(String(reply)).to.match(/more than \d+ bytes of arguments/);
+      }
+      expect(nodes[0]?.statistics.sum('forwardedRequests')).to.equal(0);
+    }));
+
+  it('KEYS refuses to collect more names than a node has room for', async () => {
+    await using served = await serveAny(2, { shards: 12 });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const name = 'k'.repeat(60_000);
+    for (let index = 0; index * name.length <= serverLimits.clusterKeysBytesMax; index++) {
+      await client.expect(['SET', `{${index}}${name}`, '1'], '+OK\r\n');
+    }
+    client.command('KEYS', '*');
+    expect(await client.line()).to.match(/^-ERR .* use SCAN/);
+    await client.expect(['KEYS', 'none'], '*0\r\n');
+  });
 });

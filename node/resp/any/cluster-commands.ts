@@ -12,9 +12,11 @@ import type { Engine } from '../../engine/types.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { client as clientCommand } from '../commands/client.ts';
 import { word } from '../commands/command.ts';
+import { serverCommands } from '../commands/index.ts';
 import { infoText } from '../commands/info.ts';
 import { parseCursor } from '../commands/scan.ts';
 import { script as scriptCommand } from '../commands/script.ts';
+import { sizeProblem } from '../dispatch.ts';
 import { Reply } from '../resp-reply.ts';
 import {
   askOtherNodes,
@@ -27,7 +29,14 @@ import {
 import { pubsub } from './cluster-pubsub.ts';
 import { saveCommands } from './cluster-save.ts';
 import { copyKey, moveKey } from './copy-databases.ts';
+import { encodeCommand } from './encode-command.ts';
 import { numberOf } from './split-command.ts';
+
+const { clusterKeysBytesMax } = serverLimits;
+/** Only KEYS has such long replies. */
+const tooLong = Buffer.from(
+  `-ERR the matching keys have more than ${clusterKeysBytesMax} bytes: use SCAN\r\n`,
+);
 
 /** Asks again if a shard has split, because the replies lack the keys of the new one. */
 async function askAllShards(
@@ -36,9 +45,17 @@ async function askAllShards(
 ): Promise<Uint8Array[]> {
   const { engine, clock } = call.services;
   const untilMs = clock.monotonicMs() + serverLimits.forwardPatienceMsMin;
+  const command = encodeCommand(words);
   for (;;) {
     const shards = engine.shardNumbers().map((shard) => slotsOf(engine, shard));
-    const replies = await Promise.all(shards.map((slots) => askShard(call, slots, words)));
+    let bytes = 0;
+    const replies = await Promise.all(
+      shards.map(async (slots) => {
+        const reply = await askShard(call, slots, command);
+        bytes += reply.length;
+        return bytes > clusterKeysBytesMax ? tooLong : reply;
+      }),
+    );
     if (call.isGone() || replies.every(({ length }) => length > 0)) return replies;
     if (clock.monotonicMs() > untilMs) return [Buffer.from(messages.CLUSTER_DOWN)];
     await wait(serverLimits.forwardRetryMs);
@@ -54,7 +71,7 @@ async function askDatabase(call: ClusterCall): Promise<Uint8Array[]> {
 }
 
 const askSlot = (call: ClusterCall, slot: number): Promise<Uint8Array> =>
-  askShard(call, { firstSlot: slot, lastSlot: slot }, call.words);
+  askShard(call, { firstSlot: slot, lastSlot: slot }, encodeCommand(call.words));
 
 function slotsOf(engine: Engine, shard: number): SlotRange {
   const { first, end } = engine.cellsOf(shard);
@@ -89,8 +106,13 @@ const flushDatabase: ClusterCommand = async (call) => {
   return errorIn(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
 };
 
+/** One client after the other collects the keys of all shards, so their memory is bounded. */
 const keys: ClusterCommand = async (call) => {
-  const replies = await askDatabase(call);
+  if (call.database !== 0) return askSlot(call, slotOfDatabase(call.database));
+  let replies: Uint8Array[] = [];
+  await call.router.longReplies.run(async () => {
+    if (!call.isGone()) replies = await askAllShards(call, call.words);
+  });
   const lists = replies.map((reply) => {
     const start = reply.indexOf(0x0a) + 1;
     return {
@@ -185,6 +207,16 @@ export function findClusterCommand(
   name: string,
   subcommand: Uint8Array | undefined,
 ): ClusterCommand | undefined {
-  if (name !== 'CLIENT') return clusterCommands.get(name);
-  return /^(UN)?PAUSE$/.test(word(subcommand)) ? pauseAll : undefined;
+  const isPause = name === 'CLIENT' && /^(UN)?PAUSE$/.test(word(subcommand));
+  const command = isPause ? pauseAll : clusterCommands.get(name);
+  return command && (async (call) => refuseLongCall(name, call) ?? command(call));
+}
+
+/** The limits of the port `direct` apply before anything runs here, or goes to other nodes. */
+function refuseLongCall(name: string, { words }: ClusterCall): Buffer | undefined {
+  const command = serverCommands.get(name);
+  const bytes = words.reduce((sum, { length }) => sum + length, 0);
+  const problem = command && sizeProblem(command, bytes, words.length);
+  if (problem === undefined) return undefined;
+  return Buffer.from(`-ERR ${problem} for '${name.toLowerCase()}' command\r\n`);
 }

@@ -18,6 +18,7 @@ import type {
   RequestConnection,
 } from '../../replication/peers/forwarded-messages.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { OneAtATime } from '../../runtime/one-at-a-time.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import { externalAddressesOf } from '../external-addresses.ts';
 import type { Services } from '../resp-context.ts';
@@ -108,6 +109,8 @@ export function isRedirect(replies: Uint8Array, start: number): boolean {
 export class RequestRouter implements Forwarding {
   readonly services: Services;
   readonly receiverCounts = new ReceiverCounts(this);
+  /** Commands that collect long replies of all shards. */
+  readonly longReplies = new OneAtATime();
   readonly #options: RouterOptions;
   readonly #sessions: Sessions;
   /** Requests that other nodes execute, by their numbers. */
