@@ -19,7 +19,6 @@ import type { ClusterCommand } from './cluster-call.ts';
 import { findClusterCommand } from './cluster-commands.ts';
 import { CommandReader } from './command-reader.ts';
 import { takesSteps } from './copy-databases.ts';
-import { encodeCommand } from './encode-command.ts';
 import { executeTransaction } from './execute-transaction.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
@@ -221,21 +220,11 @@ export class AnyRunner extends CommandRunner {
   #readVersions(watched: WatchedKeys, keys: readonly Buffer[]): void {
     const { client, owner } = this.#options;
     const { database, protocol } = client;
-    const { slot } = watched;
     const running = this.#beginWaiting(1);
-    this.#router.send({
-      ...{ firstSlot: slot, lastSlot: slot, protocol, database, count: keys.length },
-      commands: Buffer.concat(keys.map((key) => encodeCommand(['OBJECT', 'VERSION', key]))),
-      // Only requests with writes are always executed by the leader of their shard.
-      writes: true,
-      get isGone() {
-        return owner.isClosed;
-      },
-      onReplies: (all) => {
-        const replies = watched.add(keys, all) ?? Buffer.from('+OK\r\n');
-        const { length } = replies;
-        this.#deliver({ replies, length, heldBytes: all.length, rest: undefined }, running);
-      },
+    watched.read(keys, {
+      ...{ router: this.#router, protocol, database, isGone: () => owner.isClosed },
+      onReply: (replies, heldBytes) =>
+        this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running),
     });
     running.isHere = false;
   }

@@ -4,7 +4,11 @@ import { messages } from '../../engine/reply-texts.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
+import type { InputAllowance } from '../input-allowance.ts';
+import { encodeCommand } from './encode-command.ts';
+import type { ClientRequest, RequestRouter } from './request-router.ts';
 import { severalSlots } from './several-slots.ts';
+import { WatchedKeys } from './watched-keys.ts';
 
 describe('WATCH on the port any', () => {
   it('lets EXEC fail if another client has changed a key', async () => {
@@ -45,6 +49,42 @@ describe('WATCH on the port any', () => {
     } while ((await runCommand(other, 'EXISTS', '{t}a')) === 0);
     while ((await runCommand(other, 'EXISTS', '{t}a')) === 1);
     expect(await exec()).to.equal(null);
+  });
+
+  it('lets EXEC fail if an absent key has existed in the meantime', async () => {
+    await using served = await serveAny(3, { shards: 12 });
+    await using other = await RawClient.connect(served.ports[0] ?? 0);
+    for (const port of served.ports) {
+      await using client = await RawClient.connect(port);
+      await client.expect(['WATCH', 'jobs'], '+OK\r\n');
+      await other.expect(['ZADD', 'jobs', '1', 'a'], ':1\r\n');
+      // Both clients see the job, but only one must get it.
+      await client.expect(['ZRANGE', 'jobs', '0', '0'], '*1\r\n$1\r\na\r\n');
+      await other.expect(['ZREM', 'jobs', 'a'], ':1\r\n');
+      for (const reply of ['*-1\r\n', '*1\r\n:0\r\n']) {
+        await client.expect(['MULTI'], '+OK\r\n');
+        await client.expect(['ZREM', 'jobs', 'a'], '+QUEUED\r\n');
+        await client.expect(['EXEC'], reply);
+        // A removal before WATCH is no change.
+        await client.expect(['WATCH', 'jobs'], '+OK\r\n');
+      }
+    }
+  });
+
+  it('works with an older leader, which has no number for an absent key', () => {
+    const send = ({ commands, onReplies }: ClientRequest): void => {
+      const isKnown = Buffer.from(commands).includes('VERSION');
+      onReplies(Buffer.from(isKnown ? ':7\r\n$-1\r\n' : '-ERR unknown subcommand\r\n'.repeat(2)));
+    };
+    const router = { send, release: () => {} } as unknown as RequestRouter;
+    const watched = new WatchedKeys({} as InputAllowance, 0);
+    const replies: string[] = [];
+    watched.read([Buffer.from('a'), Buffer.from('b')], {
+      ...{ router, protocol: 2, database: 0, isGone: () => false },
+      onReply: (reply) => replies.push(String(reply)),
+    });
+    expect(replies).to.deep.equal(['+OK\r\n']);
+    expect(watched.encode()).to.deep.equal(encodeCommand(['WATCHVERSION', 'a', '7', 'b', '0']));
   });
 
   it('works behind other commands of a pipeline, and concerns no other client', async () => {

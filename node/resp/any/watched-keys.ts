@@ -7,9 +7,19 @@ import { messages } from '../../engine/reply-texts.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import { encodeCommand } from './encode-command.ts';
 import { replyEnd } from './reply-end.ts';
+import type { ClientRequest, RequestRouter } from './request-router.ts';
 
 /** Memory of a key in addition to its name. */
 const entryBytes = 64;
+
+const unknownCommand = Buffer.from('-ERR');
+
+export interface ReadOptions extends Pick<ClientRequest, 'protocol' | 'database'> {
+  readonly router: RequestRouter;
+  readonly isGone: () => boolean;
+  /** Called once, with the reply to WATCH. The caller releases the held bytes. */
+  readonly onReply: (reply: Uint8Array, heldBytes: number) => void;
+}
 
 export class WatchedKeys {
   readonly slot: number;
@@ -33,15 +43,39 @@ export class WatchedKeys {
     return true;
   }
 
-  /** Adds keys with the replies to `OBJECT VERSION`. Returns the error if there is one. */
-  add(keys: readonly Buffer[], replies: Uint8Array): Uint8Array | undefined {
+  /** Asks the leader for the versions of keys, and adds them. */
+  read(keys: readonly Buffer[], options: ReadOptions, subcommand = 'WATCHED'): void {
+    const { router, protocol, database, isGone, onReply } = options;
+    router.send({
+      ...{ firstSlot: this.slot, lastSlot: this.slot, protocol, database, count: keys.length },
+      commands: Buffer.concat(keys.map((key) => encodeCommand(['OBJECT', subcommand, key]))),
+      // Only requests with writes are always executed by the leader of their shard.
+      writes: true,
+      get isGone() {
+        return isGone();
+      },
+      onReplies: (all) => {
+        // During an upgrade, the leader can be an older node.
+        if (
+          subcommand === 'WATCHED' &&
+          unknownCommand.equals(all.subarray(0, unknownCommand.length))
+        ) {
+          router.release(all.length);
+          this.read(keys, options, 'VERSION');
+        } else onReply(this.#add(keys, all) ?? Buffer.from('+OK\r\n'), all.length);
+      },
+    });
+  }
+
+  /** Adds keys with the replies to `OBJECT`. Returns the error if there is one. */
+  #add(keys: readonly Buffer[], replies: Uint8Array): Uint8Array | undefined {
     let at = 0;
     for (const key of keys) {
       if (at >= replies.length) return Buffer.from(messages.CLUSTER_DOWN);
       const end = replyEnd(replies, at);
       const reply = Buffer.from(replies.subarray(at, end));
       if (reply[0] === 0x2d) return reply;
-      // An absent key has no version, and the reply is a null.
+      // An older leader replies with a null for an absent key.
       this.#words.push(
         key,
         reply[0] === 0x3a ? reply.toString('latin1', 1, reply.length - 2) : '0',

@@ -14,5 +14,6 @@ export const object = container('OBJECT', [
   subcommand('FREQ', ['Refused: access frequencies are not tracked.']),
   subcommand('IDLETIME', ['Return the seconds since the last access to the key, in steps of 8.']),
   subcommand('VERSION', ['Return the version of the key, which rises with each change.']),
+  subcommand('WATCHED', ['Return the number that WATCH remembers, also for an absent key.']),
   subcommand('REFCOUNT', ['Return 1, because values are not shared.']),
 ]);

@@ -23,6 +23,7 @@ import {
   WORD_SAMPLES,
   WORD_USAGE,
   WORD_VERSION,
+  WORD_WATCHED,
 } from '../generated/constants';
 import { textScratch, Thread } from '../arena-layout';
 import { countsUses, idleSeconds, usesOf } from '../eviction/access-bits';
@@ -30,6 +31,7 @@ import { mayAnswer } from '../gate';
 import { hashKey } from '../memory/hash';
 import { isInteger, parsedInteger } from '../resp/numbers';
 import { replyInteger, replyNull, replyText } from '../resp/write-reply';
+import { watchedNumber } from '../transactions/watch';
 import { shardOfCell } from '../twin/cell';
 import { footprint, isExpired, valueBytes, valueLength, versionOf } from '../twin/record';
 import { findSlot } from '../twin/table-directory';
@@ -50,7 +52,7 @@ const INDEX_BYTES: u32 = 10;
 export function object(thread: Thread): i32 {
   const word = optionAt(thread, 1);
   const isKnown = word == WORD_ENCODING || word == WORD_FREQ || word == WORD_IDLETIME || word == WORD_REFCOUNT || word == WORD_VERSION;
-  return thread.argc == 3 && isKnown ? inspect(thread, word) : STOP_CALL;
+  return thread.argc == 3 && (isKnown || word == WORD_WATCHED) ? inspect(thread, word) : STOP_CALL;
 }
 
 export function memoryUsage(thread: Thread): i32 {
@@ -80,15 +82,13 @@ function inspect(thread: Thread, word: u64): i32 {
   const record: usize = slot == 0 ? 0 : recordIn(slot);
   const isThere = record != 0 && !isExpired(record, thread.nowMs);
   const start = thread.out;
-  const result = isThere ? replyProperty(thread, record, word) : replyAbsent(thread);
+  let result = PROCEED;
+  if (word == WORD_WATCHED) replyInteger(thread, watchedNumber(thread, side, key, length));
+  else if (isThere) result = replyProperty(thread, record, word);
+  else replyNull(thread);
   if (mayAnswer(thread, shard)) return result;
   thread.out = start;
   return parkRead(thread, shard);
-}
-
-function replyAbsent(thread: Thread): i32 {
-  replyNull(thread);
-  return PROCEED;
 }
 
 function replyProperty(thread: Thread, record: usize, word: u64): i32 {

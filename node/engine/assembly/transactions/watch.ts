@@ -7,7 +7,8 @@
  * hand-over, EXEC fails.
  *
  * WATCHVERSION gets the versions from the client, which has read them before. Only committed versions are read
- * there, and those stay comparable after a hand-over.
+ * there, and those stay comparable after a hand-over. The port `any` reads them with OBJECT WATCHED, which also has a
+ * number for an absent key.
  */
 import {
   COMMAND_ARGUMENTS_MAX,
@@ -58,6 +59,8 @@ const ENTRY_BYTES: u32 = 12;
 const ABSENT: u64 = 0x8000000000000000;
 /** The key must be absent, whatever was removed in the meantime. */
 const ABSENT_ALWAYS: u64 = u64.MAX_VALUE;
+/** Replaces `ABSENT` in commands and replies. An older leader finds no key with such a version, so its EXEC fails. */
+const ABSENT_IN_TEXT: u64 = 0x4000000000000000;
 
 export function watchKeys(thread: Thread): i32 {
   if (thread.held != 0) return STOP_PUBLISH;
@@ -91,12 +94,23 @@ export function watchVersions(thread: Thread): i32 {
   if (started != PROCEED) return started;
   for (let index: u32 = 1; index < thread.argc; index += 2) {
     const version = <u64>parsedInteger(argumentAt(thread, index + 1), argumentLength(thread, index + 1));
-    const added = addWatched(thread, transactionOf(thread), index, version == 0 ? ABSENT_ALWAYS : version);
+    const added = addWatched(thread, transactionOf(thread), index, versionOfNumber(version));
     if (added != PROCEED) return added;
   }
   if (!mayAnswer(thread, shard)) return parkRead(thread, shard);
   replyOk(thread);
   return PROCEED;
+}
+
+function versionOfNumber(number: u64): u64 {
+  if (number == 0) return ABSENT_ALWAYS;
+  return number & ABSENT_IN_TEXT ? number ^ (ABSENT_IN_TEXT | ABSENT) : number;
+}
+
+/** Returns the number with which WATCHVERSION notices each change of a key, also if it is absent before and afterwards. */
+export function watchedNumber(thread: Thread, side: Side, key: usize, length: u32): u64 {
+  const version = versionOfKey(thread, side, key, length);
+  return version & ABSENT ? version ^ (ABSENT_IN_TEXT | ABSENT) : version;
 }
 
 /** Notes the slot of the watched keys, which is in `thread.slot`. All of them must have the same one. */
