@@ -23,6 +23,9 @@ import { numberOf } from './split-command.ts';
 const attemptsMax = 3;
 const { copiedElements, copiedArgumentsMax, unfinishedCopyMs } = serverLimits;
 
+/** The reply of HPEXPIRETIME for a field that doesn't exist. */
+const noField = -2;
+
 const zero = Buffer.from(':0\r\n');
 const alwaysChanged = Buffer.from(
   '-TRYAGAIN the collection changes all the time, try again later\r\n',
@@ -164,6 +167,8 @@ async function readExpiries(
   return [...elementsOf(reply)].flatMap((element, index) => {
     const expiryMs = numberOf(element);
     const field = fields[index] ?? '';
+    // The field has expired since it was read. The version only changes when the sweep removes it.
+    if (expiryMs === noField) return [['HDEL', copy.key, field]];
     return expiryMs > 0 ? [['HPEXPIREAT', copy.key, `${expiryMs}`, 'FIELDS', '1', field]] : [];
   });
 }
