@@ -44,6 +44,13 @@ describe('SORT', () => {
     expect(run(harness, ['EXISTS', '{t}target'])).to.equal(':0\r\n');
   });
 
+  it('reads a list from its end with DESC, if BY has no star', () => {
+    run(harness, ['RPUSH', '{t}l', 'b', 'a', 'd', 'c']);
+    expect(sort('{t}l BY nosort DESC')).to.equal(array('c', 'd', 'a', 'b'));
+    expect(sort('{t}l BY nosort DESC LIMIT 1 2 STORE {t}l')).to.equal(':2\r\n');
+    expect(sort('{t}l BY nosort')).to.equal(array('d', 'a'));
+  });
+
   it('refuses too many elements, unless they stay in their order', () => {
     const { sortedElementsMax } = engineLimits;
     for (let part = 0; part < 3; part++) {

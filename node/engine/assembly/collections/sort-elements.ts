@@ -17,7 +17,7 @@ import { copyBytes } from '../memory/bytes';
 import { mayPassBudget } from '../memory/runs';
 import { doubleOf, LongDouble, parseLongDouble, WORK_BYTES } from '../resp/long-double';
 import { dropBlob, makeBlob } from '../twin/record';
-import { TYPE_SET, TYPE_SORTED_SET } from '../twin/record-type';
+import { TYPE_SET } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
 import { canList, elementsOf, Target } from './collection-access';
@@ -95,7 +95,7 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
   }
   thread.work += count;
   if (!sorter.isUnsorted) mergeSort(thread, sorter, count);
-  else if (type == TYPE_SORTED_SET && sorter.isDescending) reverseList(sorter.list, count);
+  else if (type != TYPE_SET && sorter.isDescending) reverseList(sorter.list, count);
   return PROCEED;
 }
 
