@@ -258,6 +258,13 @@ describe('WATCH', () => {
     }
   });
 
+  it('fails EXEC if it could not remember all keys', () => {
+    const harness = makeHarness();
+    const keys = Array.from({ length: 20 }, (_, index) => `{t}${index}`.padEnd(60_000, 'x'));
+    expect(run(harness, ['WATCH', ...keys])).to.match(/^-ERR/);
+    expect(chunk(harness, 'MULTI, SET {t}a 1, EXEC')).to.equal(`+OK\r\n+QUEUED\r\n${nullArray}`);
+  });
+
   it('ends with UNWATCH, DISCARD and EXEC', () => {
     for (const end of ['UNWATCH', 'MULTI, DISCARD', 'MULTI, EXEC', 'RESET']) {
       expect(execAfter('INCR {t}a', `WATCH {t}a, ${end}`), end).to.equal('*1\r\n+OK\r\n');

@@ -41,7 +41,7 @@ export class Transaction {
   /** The shard of the watched keys, and its leadership counter at the first WATCH. */
   watchedShard: u32;
   watchedLeadership: u32;
-  /** 1: versions that were watched have never been committed. */
+  /** 1: versions that were watched have never been committed, or a key could not be watched. */
   isStale: u32;
 }
 

@@ -142,12 +142,14 @@ function addWatched(thread: Thread, transaction: Transaction, index: u32, versio
   const length = argumentLength(thread, index);
   const used = transaction.watchedBytes;
   const bytes = ENTRY_BYTES + keyBytesOf(length);
-  if (used + bytes > WATCHED_BYTES_MAX || transaction.watchedKeys >= COMMAND_ARGUMENTS_MAX) {
-    return fail(thread, MESSAGE_TOO_MANY_WATCHED, MESSAGE_TOO_MANY_WATCHED_LENGTH);
-  }
+  const isLong = used + bytes > WATCHED_BYTES_MAX || transaction.watchedKeys >= COMMAND_ARGUMENTS_MAX;
   const capacity = grownCapacity(transaction.watchedCapacity, used, bytes);
-  const watched = growBuffer(thread, transaction.watched, transaction.watchedCapacity, used, bytes);
-  if (watched == 0) return failOutOfMemory(thread);
+  const watched = isLong ? 0 : growBuffer(thread, transaction.watched, transaction.watchedCapacity, used, bytes);
+  if (watched == 0) {
+    // The transaction can follow in the same pipeline, and must not run without this check.
+    transaction.isStale = 1;
+    return isLong ? fail(thread, MESSAGE_TOO_MANY_WATCHED, MESSAGE_TOO_MANY_WATCHED_LENGTH) : failOutOfMemory(thread);
+  }
   transaction.watched = watched;
   transaction.watchedCapacity = capacity;
   const entry = watched + used;
