@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import type { ClusterCall } from './cluster-call.ts';
+import type { StepsCall } from './ask-leader.ts';
 import { copyElements } from './copy-elements.ts';
 import type { ClientRequest } from './request-router.ts';
 
@@ -22,10 +22,10 @@ describe('the copy of a long collection', () => {
       sent.push(words.join(' '));
       onReplies(Buffer.from(replies[words[0] ?? ''] ?? ''));
     };
-    const call = { router: { send, release: () => {} }, isGone: () => false };
+    const call = { router: { send, release: () => {} }, isGone: () => false, heldBytes: 0 };
     const from = { key: Buffer.from('a'), database: 0 };
     const to = { ...from, database: 1 };
-    expect(await copyElements(call as unknown as ClusterCall, from, to, true)).to.equal('7');
+    expect(await copyElements(call as unknown as StepsCall, from, to, true)).to.equal('7');
     expect(sent.join('\n')).to.match(/HSET (\S+) gone 1 kept 2 .* HDEL \1 gone EXEC/);
   });
 });

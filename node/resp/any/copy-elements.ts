@@ -4,7 +4,8 @@
  * part of it under this name.
  */
 import { randomUUID } from 'node:crypto';
-import { slotInDatabase } from '../../engine/database-functions.ts';
+import { slotCount } from '@r-db/proto/limits.ts';
+import { crc16, keyToSlot } from '@r-db/proto/slots.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import {
@@ -76,12 +77,13 @@ export async function copyElements(
 
 /** Returns an unused key in the slot of another one. */
 function temporaryPlace({ key, database }: Place): Place {
-  const slot = slotInDatabase(key, database);
-  const id = randomUUID();
-  for (let tag = 0; ; tag++) {
-    const name = Buffer.from(`{${tag}}r_db-copy:${id}`);
-    if (slotInDatabase(name, database) === slot) return { key: name, database };
+  const name = Buffer.from(`{aaaaa}r_db-copy:${randomUUID()}`);
+  const slot = keyToSlot(key);
+  // The tag changes in place, because thousands of them are tried.
+  for (let tag = 0; database === 0 && crc16(name, 1, 6) % slotCount !== slot; tag++) {
+    for (let place = 0; place < 5; place++) name[1 + place] = 0x61 + ((tag >> (4 * place)) & 15);
   }
+  return { key: name, database };
 }
 
 /** Adds all elements to the copy. Returns the first error, or `changed` if the copy has lost its earlier elements. */
