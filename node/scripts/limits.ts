@@ -22,6 +22,8 @@ export const scriptLimits = {
   /** Compiled scripts of a thread. Programs that write arguments into their scripts fill this. */
   cachedScriptsMax: 500,
   cachedSourceBytesMax: 2 ** 20,
+  /** Sources that the port `any` has sent to other nodes. Job queues have the most, with about 200 KiB. */
+  forwardedSourceBytesMax: 2 ** 19,
   /** The reply to a command that doesn't fit into the output window. */
   replyBytesMax: 8 * 2 ** 20,
   /** Length of a message that a script logs. */

@@ -35,6 +35,9 @@ export class ScriptCache {
   readonly #shared: SharedScripts;
   readonly #bySource = new Map<string, Script>();
   readonly #bySha = new Map<string, Script>();
+  /** Sources by their SHA-1, the oldest first. They are not compiled here. */
+  readonly #forwarded = new Map<string, string>();
+  #forwardedBytes = 0;
   #bytes = 0;
   #generation = 0;
   #compileWork = 0;
@@ -68,6 +71,28 @@ export class ScriptCache {
 
   findSource(sha: string): string | undefined {
     return this.#shared.find(sha.toLowerCase());
+  }
+
+  /** Remembers a script that this node sends to the leader of its keys, because the next leader may not know it. */
+  rememberForwarded(source: Uint8Array): void {
+    const { sourceBytesMax, cachedScriptsMax, forwardedSourceBytesMax } = scriptLimits;
+    if (source.length > sourceBytesMax) return;
+    this.#followFlush();
+    const sha = createHash('sha1').update(source).digest('hex');
+    if (this.#forwarded.has(sha)) return;
+    this.#forwardedBytes += source.length;
+    for (const [oldest, { length }] of this.#forwarded) {
+      const isFull = this.#forwarded.size >= cachedScriptsMax;
+      if (!isFull && this.#forwardedBytes <= forwardedSourceBytesMax) break;
+      this.#forwarded.delete(oldest);
+      this.#forwardedBytes -= length;
+    }
+    this.#forwarded.set(sha, Buffer.from(source).toString('latin1'));
+  }
+
+  findForwarded(sha: string): string | undefined {
+    this.#followFlush();
+    return this.#forwarded.get(sha.toLowerCase());
   }
 
   flush(): void {
@@ -110,6 +135,8 @@ export class ScriptCache {
     this.#bySource.clear();
     this.#bySha.clear();
     this.wanted.clear();
+    this.#forwarded.clear();
+    this.#forwardedBytes = 0;
     this.#bytes = 0;
   }
 }

@@ -20,6 +20,7 @@ import { findClusterCommand } from './cluster-commands.ts';
 import { CommandReader } from './command-reader.ts';
 import { takesSteps } from './copy-databases.ts';
 import { executeTransaction } from './execute-transaction.ts';
+import { rememberScript } from './forwarded-scripts.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
 import { PublishChunk, publishes } from './publish-chunk.ts';
@@ -142,7 +143,11 @@ export class AnyRunner extends CommandRunner {
   #beginTransaction(): AnyTransaction {
     const { client, context } = this.#options;
     return new AnyTransaction({
-      ...{ allowance: context.allowance, database: client.database },
+      ...{
+        allowance: context.allowance,
+        scripts: context.scripts.cache,
+        database: client.database,
+      },
       isPerSlot: context.settings().transactions === 'PerSlot',
     });
   }
@@ -381,7 +386,10 @@ export class AnyRunner extends CommandRunner {
       // WATCH has keys, but concerns the connection.
       if (row.group === 'transactions' || takesSteps(row)) break;
       const writes = canWrite(row);
-      if (row.group === 'scripting') chunk.hasScript = true;
+      if (row.group === 'scripting') {
+        chunk.hasScript = true;
+        rememberScript(context.scripts.cache, row, reader);
+      }
       const split = database === 0 ? splitCommand(row, reader) : undefined;
       if (split !== undefined) {
         chunk.addSplit(split, writes);

@@ -7,15 +7,19 @@ import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { slotInDatabase } from '../../engine/database-functions.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { messages } from '../../engine/reply-texts.ts';
+import type { ScriptCache } from '../../scripts/script-cache.ts';
 import { parseInteger } from '../commands/command.ts';
 import { keysOf } from '../commands/command-keys.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import type { CommandReader } from './command-reader.ts';
+import { rememberScript, withSource } from './forwarded-scripts.ts';
 import { severalSlots } from './several-slots.ts';
 import { type SplitCommand, splitCommand } from './split-command.ts';
 
 /** A pattern with a complete `{tag}` before its special characters, or without any (transactions/list-keys.ts). */
 const patternOfOneSlot = /^(?:[^*?[\\{]*\{[^*?[\\}]+\}|[^*?[\\]*$)/;
+
+const shaLength = 40;
 
 export interface QueuedCommand {
   readonly command: Buffer;
@@ -27,6 +31,7 @@ export interface QueuedCommand {
 
 export interface TransactionOptions {
   readonly allowance: InputAllowance;
+  readonly scripts: ScriptCache;
   readonly database: number;
   /** Commands for several slots are permitted (`transactions: PerSlot`). */
   readonly isPerSlot: boolean;
@@ -40,6 +45,8 @@ export class AnyTransaction {
   /** The slots of all keys. */
   readonly slots = new Set<number>();
   readonly #options: TransactionOptions;
+  /** Slot and SHA-1 of each script whose source is in the queue. */
+  readonly #sources = new Set<string>();
   #arguments = 0;
   #bytes = 0;
 
@@ -55,11 +62,12 @@ export class AnyTransaction {
   }
 
   /** Adds the command that the reader has read. Returns the reply. */
-  add(row: CommandRow, reader: CommandReader, command: Uint8Array): string {
+  add(row: CommandRow, reader: CommandReader, given: Uint8Array): string {
     // As in Redis, EXEC can still succeed after these errors.
     if (row.name === 'MULTI') return messages.NESTED_MULTI;
     if (row.name.startsWith('WATCH')) return messages.WATCH_IN_TRANSACTION;
     const { allowance, database, isPerSlot } = this.#options;
+    const command = (row.group === 'scripting' && this.#addSource(row, reader)) || given;
     const isLong =
       this.#arguments + reader.count > engineLimits.transactionArgumentsMax ||
       this.#bytes + command.length > allowance.commandBytesMax;
@@ -80,6 +88,22 @@ export class AnyTransaction {
     if (row.group === 'scripting') this.hasScript = true;
     this.queued.push({ command: Buffer.from(command), slot, split });
     return messages.QUEUED;
+  }
+
+  /**
+   * A client can't repeat a part of a transaction after NOSCRIPT. So the first EVALSHA of a script becomes EVAL, if this
+   * node knows the source. Undefined: the command stays as it is.
+   */
+  #addSource(row: CommandRow, reader: CommandReader): Uint8Array | undefined {
+    const { scripts, database } = this.#options;
+    rememberScript(scripts, row, reader);
+    if (!row.name.startsWith('EVALSHA')) return undefined;
+    const sha = Buffer.from(reader.argument(1).subarray(0, shaLength + 1)).toString('latin1');
+    const name = `${reader.routingSlot(row, database)} ${sha}`;
+    const source = this.#sources.has(name) ? undefined : scripts.findForwarded(sha);
+    if (source === undefined) return undefined;
+    this.#sources.add(name);
+    return withSource(row, reader, source);
   }
 
   /** Returns the error of a command that can't be in this transaction. */

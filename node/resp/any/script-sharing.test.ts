@@ -28,6 +28,22 @@ describe('scripts that clients run by their SHA-1', () => {
     await client.expect(['EXEC'], '*1\r\n:1\r\n');
   });
 
+  it('run in a transaction of the next leader, also if only the last one has ever run them', async () => {
+    await using served = await serveAny(3, { shards: 1 });
+    await using client = await RawClient.connect(served.ports[1] ?? 0);
+    await client.expect(['EVAL', source, '1', 'key', '1'], ':1\r\n');
+    served.lead(0, 2);
+    const runTwice = async (replies: string): Promise<void> => {
+      await client.expect(['MULTI'], '+OK\r\n');
+      await client.expect(['EVALSHA', sha.toUpperCase(), '1', 'key', '1'], '+QUEUED\r\n');
+      await client.expect(['EVALSHA', sha, '1', 'key', '1'], '+QUEUED\r\n');
+      await client.expect(['EXEC'], `*2\r\n${replies}`);
+    };
+    await runTwice(':1\r\n:2\r\n');
+    await client.expect(['SCRIPT', 'FLUSH'], '+OK\r\n');
+    await runTwice('-NOSCRIPT No matching script. Please use EVAL.\r\n'.repeat(2));
+  });
+
   it('go to each new node, and again to one that has not answered', async () => {
     const sent: string[] = [];
     const answers = ['', '*1\r\n:0\r\n', `$40\r\n${sha}\r\n`, '*1\r\n:1\r\n'];

@@ -1,0 +1,16 @@
+/** The scripts that clients of the port `any` send to leaders. After a failover, only this node may still know them. */
+import type { CommandRow } from '../../engine/command-table/command-row.ts';
+import type { ScriptCache } from '../../scripts/script-cache.ts';
+import type { CommandReader } from './command-reader.ts';
+import { encodeCommand } from './encode-command.ts';
+
+/** Remembers the source if the command in the reader contains one. */
+export function rememberScript(scripts: ScriptCache, row: CommandRow, reader: CommandReader): void {
+  if (row.name === 'EVAL' || row.name === 'EVAL_RO') scripts.rememberForwarded(reader.argument(1));
+}
+
+/** Turns the EVALSHA or EVALSHA_RO in the reader into the same command with the source. */
+export function withSource(row: CommandRow, reader: CommandReader, source: string): Uint8Array {
+  const rest = Array.from({ length: reader.count - 2 }, (_, index) => reader.argument(index + 2));
+  return encodeCommand([row.name.replace('SHA', ''), Buffer.from(source, 'latin1'), ...rest]);
+}
