@@ -1782,7 +1782,8 @@ spec:
                           pattern: '^[!-)+-~]*\*?[!-)+-~]*$'
                       database:
                         description: >-
-                          The database that a login selects, for applications that can't choose one. `SELECT` still works.
+                          The only database of this user. A login selects it, and the user can't leave it. So each
+                          application can have a database of its own.
                         type: integer
                         minimum: 0
                         maximum: 15

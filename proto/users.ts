@@ -13,7 +13,7 @@ export interface UserRights {
   readonly access: AccessLevel;
   /** Patterns of the keys that the user can access. `*` is every key. */
   readonly keys: readonly string[];
-  /** The database that a login selects. */
+  /** The only database of the user. A login selects it. */
   readonly database?: number;
 }
 

@@ -5,6 +5,8 @@ import { KeyPatterns } from './key-patterns.ts';
 
 /** Commands that concern keys which they don't name. */
 const wholeDatabase: ReadonlySet<string> = new Set(['FLUSHALL', 'FLUSHDB', 'MONITOR']);
+/** Commands that concern other databases than the selected one. */
+const allDatabases: ReadonlySet<string> = new Set(['FLUSHALL', 'MONITOR', 'MOVE']);
 
 export class User {
   readonly name: string;
@@ -43,7 +45,7 @@ export class User {
     return this.#hasAllKeys ? undefined : this.#keys;
   }
 
-  /** The database that a login selects. Undefined: the connection keeps its own. */
+  /** The only database of the user. A login selects it. Undefined: the user can choose any. */
   get database(): number | undefined {
     return this.#database;
   }
@@ -57,12 +59,13 @@ export class User {
     this.#patterns = new KeyPatterns(keys);
     this.#hasAllKeys = keys.includes('*');
     this.#isLoggedIn = rights !== undefined;
-    this.#isUnlimited = this.#isLoggedIn && access === 'Admin' && this.#hasAllKeys;
+    this.#isUnlimited = this.isAdmin && this.#hasAllKeys && this.#database === undefined;
   }
 
   /** `subcommand`: the second word in upper case, for commands that have subcommands. */
   mayRun(row: CommandRow, subcommand: string): boolean {
     if (!this.#hasAllKeys && wholeDatabase.has(row.name)) return false;
+    if (this.#database !== undefined && allDatabases.has(row.name)) return false;
     if (this.#access === 'Admin') return true;
     if (isAdminCommand(row, subcommand)) return false;
     return this.#access === 'ReadWrite' || !canWrite(row);
@@ -70,6 +73,10 @@ export class User {
 
   get mayWrite(): boolean {
     return this.#isLoggedIn && this.#access !== 'ReadOnly';
+  }
+
+  mayUseDatabase(database: number | undefined): boolean {
+    return this.#database === undefined || this.#database === database;
   }
 
   mayAccess(key: Uint8Array): boolean {
@@ -83,8 +90,13 @@ export class User {
       ReadWrite: ' -@admin',
       ReadOnly: ' -@admin -@write -eval -evalsha',
     }[this.#access];
-    const monitor = this.#access === 'Admin' ? ' -monitor' : '';
-    return `+@all${denied}${this.#hasAllKeys ? '' : ` -flushall -flushdb${monitor}`}`;
+    const commands = new Set([
+      ...(this.#hasAllKeys ? [] : wholeDatabase),
+      ...(this.#database === undefined ? [] : allDatabases),
+    ]);
+    // The category @admin contains it.
+    if (this.#access !== 'Admin') commands.delete('MONITOR');
+    return `+@all${denied}${[...commands].map((name) => ` -${name.toLowerCase()}`).join('')}`;
   }
 
   get keyRules(): string {

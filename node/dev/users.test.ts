@@ -1,11 +1,15 @@
 /** Tests users and passwords with real clients on real nodes, on all ports. */
+
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@r-db/client/mod.ts';
+import { keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { Cluster, Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
+import { slotOfDatabase } from '../engine/database-functions.ts';
 import { localhost } from './cluster-ports.ts';
 import { freePorts } from './free-ports.ts';
 import { type LocalCluster, startLocalCluster } from './local-cluster.ts';
@@ -21,6 +25,13 @@ async function messageOf(result: Promise<unknown>): Promise<string> {
     () => 'no error',
     (error: Error) => error.message,
   );
+}
+
+/** Returns a key of database 0 that is in the slot of another database. */
+function keyInSlotOfDatabase(database: number): string {
+  let number = 0;
+  while (keyToSlot(`${number}`) !== slotOfDatabase(database)) number++;
+  return `${number}`;
 }
 
 describe('users of a cluster', function () {
@@ -51,7 +62,7 @@ describe('users of a cluster', function () {
       ...login,
     }).on('error', () => undefined);
 
-  it('can select a database for clients that do not', async () => {
+  it('keeps a user in its own database', async () => {
     const legacy = redis({ username: 'legacy', password: 'legacy-secret' });
     const admin = redis({ password: 'secret' });
     try {
@@ -60,8 +71,25 @@ describe('users of a cluster', function () {
       expect(await admin.exists('b')).to.equal(0);
       await admin.select(1);
       expect(await admin.exists('b')).to.equal(1);
-      await legacy.select(0);
-      expect(await legacy.exists('b')).to.equal(0);
+      expect(await messageOf(legacy.select(0))).to.match(/^NOPERM/);
+      expect(await legacy.exists('b')).to.equal(1);
+      await admin.config('SET', 'notify-keyspace-events', 'E$');
+      await legacy.psubscribe('__keyevent@*');
+      const event = once(legacy, 'pmessage');
+      // Both are in the same shard, so their events keep this order.
+      await admin.select(0);
+      await admin.set(keyInSlotOfDatabase(1), 1);
+      await admin.select(1);
+      await admin.set('own', 1);
+      expect((await event).slice(1)).to.deep.equal(['__keyevent@1__:set', 'own']);
+      await admin.config('SET', 'notify-keyspace-events', '');
+      const address = `rdb://legacy:legacy-secret@${localhost}:${cluster.ports[0]?.grpc}`;
+      await using grpc = await connect({ addresses: [address] });
+      for (const call of [grpc.get('a'), grpc.set('a', ''), Array.fromAsync(grpc.scan())].map(
+        messageOf,
+      )) {
+        expect(await call).to.match(/may only use database 1, which needs the Redis protocol$/);
+      }
     } finally {
       legacy.disconnect();
       admin.disconnect();

@@ -90,7 +90,7 @@ describe('users of gRPC', () => {
       return String((error as ServiceError).message);
     };
     expect(await read('team:word')).to.equal(
-      '7 PERMISSION_DENIED: user team needs the access level Admin and all keys',
+      '7 PERMISSION_DENIED: user team needs the access level Admin and all keys of all databases',
     );
     expect(await read('ops:secret')).to.match(/^14 UNAVAILABLE: no node is known/);
     backup.close();

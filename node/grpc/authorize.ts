@@ -94,7 +94,7 @@ export function requireAdmin(context: GrpcContext, call: Call): void {
 export function requireAllRights(context: GrpcContext, call: Call): void {
   const user = userOf(context, call);
   if (user.isUnlimited) return;
-  const message = `user ${user.name} needs the access level Admin and all keys`;
+  const message = `user ${user.name} needs the access level Admin and all keys of all databases`;
   throw new CallError(operationError('PERMISSION_DENIED', message));
 }
 
@@ -105,10 +105,17 @@ export function findRightsProblem(
 ): OperationError | undefined {
   if (user.isUnlimited) return undefined;
   if (!user.isLoggedIn) return operationError('UNAUTHENTICATED', `there is no user ${user.name}`);
+  if (!user.mayUseDatabase(0)) return otherDatabaseError(user);
   if (writes && !user.mayWrite) {
     return operationError('PERMISSION_DENIED', `user ${user.name} may only read`);
   }
   return user.mayAccess(key)
     ? undefined
     : operationError('PERMISSION_DENIED', `user ${user.name} may not use this key`);
+}
+
+/** gRPC has only database 0. */
+export function otherDatabaseError({ name, database }: User): OperationError {
+  const message = `user ${name} may only use database ${database}, which needs the Redis protocol`;
+  return operationError('PERMISSION_DENIED', message);
 }

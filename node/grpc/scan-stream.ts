@@ -8,7 +8,7 @@ import { shardsMax } from '@r-db/proto/limits.ts';
 import { Glob } from '../engine/glob.ts';
 import type { ScanOptions, ScanResult } from '../engine/shard-scanner.ts';
 import { matchingEntries } from '../runtime/scan-match.ts';
-import { userOf } from './authorize.ts';
+import { otherDatabaseError, userOf } from './authorize.ts';
 import type { WaitLimit } from './batch.ts';
 import { CallError, waitLimitOf, writeMessage } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
@@ -31,6 +31,7 @@ type ScanCall = ServerWritableStream<ScanRequest, ScanResponse>;
 export async function runScan(context: GrpcContext, call: ScanCall): Promise<void> {
   const { request } = call;
   const user = userOf(context, call);
+  if (!user.mayUseDatabase(0)) throw new CallError(otherDatabaseError(user));
   const shards = shardsOf(context, request);
   const options = optionsOf(request);
   const token = tokenOf(request, shards);

@@ -21,6 +21,7 @@ import { isKey, keysOf } from './commands/command-keys.ts';
 import { serverCommands } from './commands/index.ts';
 import { isForeign, unknownCommand } from './dispatch.ts';
 import { ShownCommands } from './monitor/shown-commands.ts';
+import { findOtherDatabase, namesDatabase } from './own-database.ts';
 import { findSortProblem, scriptPermission } from './script-permission.ts';
 import type { ClientTracking } from './tracking/client-tracking.ts';
 
@@ -265,8 +266,9 @@ function isListenersPing({ isListening }: Client): boolean {
 }
 
 /** Returns the error if the client may not run the command in the reader. */
-function findProblem({ user, isListening, isMonitor }: Client): string | undefined {
-  const problem = findUsersProblem(user) ?? (isMonitor ? findMonitorsProblem() : undefined);
+function findProblem({ user, database, isListening, isMonitor }: Client): string | undefined {
+  const problem =
+    findUsersProblem(user, database) ?? (isMonitor ? findMonitorsProblem() : undefined);
   const row = isListening && problem === undefined ? reader.row() : undefined;
   if (row === undefined || listenersCommands.has(row.name) || !fits(row.arity, reader.count)) {
     return problem;
@@ -300,7 +302,7 @@ function fullName({ name, runs }: CommandRow): string | undefined {
     : `${name}|${second}`.toLowerCase();
 }
 
-function findUsersProblem(user: User): string | undefined {
+function findUsersProblem(user: User, database: number): string | undefined {
   if (reader.hasTooManyArguments) return messages.TOO_MANY_ARGUMENTS.slice(1).trimEnd();
   const row = reader.row();
   if (row === undefined) {
@@ -316,6 +318,11 @@ function findUsersProblem(user: User): string | undefined {
   if (!user.mayRun(row, subcommand)) {
     const name = subcommand === '' ? row.name : `${row.name}|${subcommand}`;
     return `NOPERM this user has no permissions to run the '${name.toLowerCase()}' command`;
+  }
+  if (user.database !== undefined) {
+    const words = namesDatabase(row) ? allWords() : [];
+    const problem = findOtherDatabase(user, { row, words, selected: database });
+    if (problem !== undefined) return `NOPERM ${problem}`;
   }
   return user.hasAllKeys ? undefined : findKeyProblem(user, row);
 }

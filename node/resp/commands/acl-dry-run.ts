@@ -2,6 +2,7 @@
 import type { User } from '../../access/user.ts';
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { commandNumber, commands } from '../../engine/redis-commands.ts';
+import { findOtherDatabase } from '../own-database.ts';
 import { findSortProblem } from '../script-permission.ts';
 import { fits, type Subcommand, shownText, word } from './command.ts';
 import { keysOf } from './command-keys.ts';
@@ -34,7 +35,8 @@ function findDenial(user: User, row: CommandRow, full: readonly Buffer[]): strin
     const name = subcommand === '' ? row.name : `${row.name}|${subcommand}`;
     return `This user has no permissions to run the '${name.toLowerCase()}' command`;
   }
-  if (user.hasAllKeys) return undefined;
+  const other = findOtherDatabase(user, { row, words: full, selected: user.database });
+  if (other !== undefined || user.hasAllKeys) return other;
   const denied = keysOf(row, full).find(({ key }) => !user.mayAccess(key));
   return denied === undefined
     ? findSortProblem(row, full)

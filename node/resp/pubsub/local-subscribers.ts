@@ -139,7 +139,9 @@ function mayReceive(
   if (isForMonitors) return user.isUnlimited;
   if (eventOf === undefined || !user.isLoggedIn) return user.isLoggedIn;
   if (eventOf === 'other-node' && isDirect) return false;
-  // An event names its key.
+  // An event names its database, as in `__keyevent@3__:set`, and its key.
+  const database = Number.parseInt(channel.slice(channel.indexOf('@') + 1), 10);
+  if (!user.mayUseDatabase(database)) return false;
   const isOfKey = channel.startsWith('__keyspace');
   const key = isOfKey ? Buffer.from(channel.slice(channel.indexOf(':') + 1), 'latin1') : message;
   return user.mayAccess(key);
