@@ -1,7 +1,7 @@
 /** Backups in a folder, for example on a mounted volume. */
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir } from 'node:fs/promises';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 
 /** Files that are not complete have this ending. */
@@ -39,17 +39,7 @@ export class FolderStore implements BackupStore {
   }
 
   async list(): Promise<readonly string[]> {
-    const entries = await readdir(this.name, { recursive: true, withFileTypes: true }).catch(
-      (error: NodeJS.ErrnoException) => {
-        if (error.code === 'ENOENT') return [];
-        throw error;
-      },
-    );
-    return entries
-      .filter((entry) => entry.isFile())
-      .map(({ parentPath, name }) => relative(this.name, join(parentPath, name)))
-      .map((path) => path.split(sep).join('/'))
-      .sort();
+    return (await listFiles(this.name)).sort();
   }
 
   async remove(name: string): Promise<void> {
@@ -58,4 +48,23 @@ export class FolderStore implements BackupStore {
     // Other backups may still be in the folder.
     await rmdir(dirname(path)).catch(() => undefined);
   }
+}
+
+/** Returns the paths of all files below a folder, with `/` between their parts. */
+async function listFiles(folder: string): Promise<string[]> {
+  const entries = await readdir(folder, { withFileTypes: true }).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return [];
+      throw error;
+    },
+  );
+  const paths = entries.filter((entry) => entry.isFile()).map(({ name }) => name);
+  for (const entry of entries) {
+    // Most volumes have this folder, which only root can read.
+    if (!entry.isDirectory() || entry.name === 'lost+found') continue;
+    for (const path of await listFiles(join(folder, entry.name))) {
+      paths.push(`${entry.name}/${path}`);
+    }
+  }
+  return paths;
 }
