@@ -23,7 +23,7 @@ import { digits, milliseconds, perSecond, ratio, table } from '../table.ts';
 import { command, outputOption, type Report } from './command.ts';
 
 const options = {
-  against: several('other stores to compare with', ['redis'], 'redis'),
+  against: several('other stores to compare with', ['redis', 'valkey'], 'redis'),
   pipeline: depths('requests in flight on a connection', limits.pipelineMax, '1,16,64'),
   operations: several('what to measure', ['get', 'set', 'mixed'], 'get,set'),
   keys: number('keys that are stored before and chosen at random', {
