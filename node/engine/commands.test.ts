@@ -124,6 +124,23 @@ describe('commands in the engine', () => {
 describe('typed operations', () => {
   const bytes = (text: string): Buffer => Buffer.from(text);
 
+  it('notice a write since the version, also if it has expired and is not removed yet', () => {
+    const { engine } = makeHarness();
+    const write = { kind: 'set', key: bytes('k'), value: bytes('1') } as const;
+    const [first] = engine.batch([write, { ...write, expireAtMs: 2000 }], 1000, 1);
+    const [late, read] = engine.batch(
+      [
+        { ...write, ifVersion: first?.version ?? 0n },
+        { kind: 'get', key: write.key },
+      ],
+      3000,
+      1,
+    );
+    expect([late?.status, read?.status]).to.deep.equal(['version-mismatch', 'not-found']);
+    const [again] = engine.batch([{ ...write, ifVersion: read?.version ?? 0n }], 3000, 1);
+    expect(again?.status).to.equal('ok');
+  });
+
   it('check versions, conditions and limits, in the order of the operations', () => {
     const { engine } = makeHarness();
     const key = bytes('k');

@@ -66,7 +66,7 @@ import { header, outputWindow, textScratch, Thread } from './arena-layout';
 import { copyBytes } from './memory/bytes';
 import { hashKey } from './memory/hash';
 import { Cell, cellOfKey, shardOfCell, sideOf } from './twin/cell';
-import { Side, tableOf } from './twin/table-directory';
+import { findSlot, Side, tableOf } from './twin/table-directory';
 import {
   blobOf,
   dropBlob,
@@ -329,10 +329,16 @@ function describeKey(result: Result, record: usize): void {
 
 /**
  * An absent key has the version of the last removal in its table. This is never older than its own
- * removal.
+ * removal. An expired record counts too, because it was a change since all earlier versions.
  */
-function describeAbsent(side: Side, result: Result, hash: u64): void {
-  result.version = tableOf(side, hash).removal;
+function absentVersion(side: Side, hash: u64, key: usize, length: u32): u64 {
+  const removal = tableOf(side, hash).removal;
+  const slot = findSlot(side, hash, key, length);
+  return slot == 0 ? removal : max(removal, versionOf(recordIn(slot)));
+}
+
+function describeAbsent(side: Side, result: Result, hash: u64, key: usize, length: u32): void {
+  result.version = absentVersion(side, hash, key, length);
   result.flags |= RESULT_VERSION;
 }
 
@@ -347,7 +353,7 @@ function readOperation(
 ): i32 {
   const side = sideToRead(thread, shard, cell);
   const record = lookUp(thread, shard, side, hash, key, operation.keyLength);
-  if (record == 0) describeAbsent(side, result, hash);
+  if (record == 0) describeAbsent(side, result, hash, key, operation.keyLength);
   else describeKey(result, record);
   if (!mayAnswer(thread, shard)) return refuseOperation(result, NOT_SERVING);
   // Typed reads have no row in the command table. `countReads` subtracts one key for each call, so
@@ -394,14 +400,14 @@ function setOperation(
   const slot = findForWriting(shard, cell, hash, key, length);
   let old: usize = slot == 0 ? 0 : recordIn(slot);
   if (old != 0 && isExpired(old, thread.nowMs)) old = 0;
-  if (flags & IF_VERSION && !isVersion(shard, cell, operation, hash, old)) {
+  if (flags & IF_VERSION && !isVersion(shard, cell, operation, hash, key, old)) {
     if (old != 0) describeKey(result, old);
-    else describeAbsent(sideToRead(thread, shard, cell), result, hash);
+    else describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_VERSION_MISMATCH;
   }
   if ((flags & IF_ABSENT && old != 0) || (flags & IF_PRESENT && old == 0)) {
     if (old != 0) describeKey(result, old);
-    else describeAbsent(sideToRead(thread, shard, cell), result, hash);
+    else describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_CONDITION_FAILED;
   }
   let expiryMs: i64 = -1;
@@ -414,7 +420,7 @@ function setOperation(
   }
   const stored = findForWriting(shard, cell, hash, key, length);
   if (stored != 0) describeKey(result, recordIn(stored));
-  else describeAbsent(sideToRead(thread, shard, cell), result, hash);
+  else describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
   return STATUS_OK;
 }
 
@@ -428,10 +434,11 @@ function isVersion(
   cell: Cell,
   operation: Operation,
   hash: u64,
+  key: usize,
   record: usize,
 ): bool {
   if (record != 0) return versionOf(record) == operation.version;
-  return tableOf(sideOf(cell, hiddenSide(shard)), hash).removal <= operation.version;
+  return absentVersion(sideOf(cell, hiddenSide(shard)), hash, key, operation.keyLength) <= operation.version;
 }
 
 function deleteOperation(
@@ -445,7 +452,7 @@ function deleteOperation(
 ): i32 {
   const slot = findForWriting(shard, cell, hash, key, operation.keyLength);
   if (slot == 0 || isExpired(recordIn(slot), thread.nowMs)) {
-    describeAbsent(sideToRead(thread, shard, cell), result, hash);
+    describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_NOT_FOUND;
   }
   if (operation.flags & IF_VERSION && versionOf(recordIn(slot)) != operation.version) {
@@ -471,7 +478,7 @@ function touchOperation(
 ): i32 {
   const slot = findForWriting(shard, cell, hash, key, operation.keyLength);
   if (slot == 0 || isExpired(recordIn(slot), thread.nowMs)) {
-    describeAbsent(sideToRead(thread, shard, cell), result, hash);
+    describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_NOT_FOUND;
   }
   const sequence = shard.sequence + 1;
@@ -479,7 +486,7 @@ function touchOperation(
   if (expiryMs >= 0 && expiryMs <= thread.nowMs) {
     putNothing(thread, shard, cell, hash, slot, sequence);
     shard.sequence = sequence;
-    describeAbsent(sideToRead(thread, shard, cell), result, hash);
+    describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_OK;
   }
   if (expiryMs == expiryOrNone(recordIn(slot))) {
