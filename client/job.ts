@@ -138,8 +138,9 @@ export class Job {
    */
   failWith(error: RdbError): void {
     const { reason } = error;
-    const isCertain =
-      this.operation.reads || this.uncertainAttempts === 0 || reason === 'SESSION_ENDED';
+    // Versions only rise, so an earlier attempt can't succeed after a mismatch.
+    const isFinal = reason === 'SESSION_ENDED' || reason === 'VERSION_MISMATCH';
+    const isCertain = this.operation.reads || this.uncertainAttempts === 0 || isFinal;
     if (isCertain || isOutcomeUnknown(error)) {
       this.fail(error);
       return;

@@ -52,6 +52,15 @@ describe('writes with request IDs', () => {
     expect(performance.now() - begun).to.be.within(900, 3_000);
   });
 
+  it('certainly fail with an old version, also after an attempt without an answer', async () => {
+    const { cluster, client } = await start();
+    const { version = '' } = await client.set('n', '1');
+    await client.set('n', '2');
+    cluster.leaderOf('n').faults.push('break');
+    const error = await failureOf(client.set('n', '3', { ifVersion: version }));
+    expect(error).to.include({ reason: 'VERSION_MISMATCH' });
+  });
+
   it('have an unknown outcome if they fail after an attempt without an answer', async () => {
     const { cluster, client } = await start();
     const node = cluster.leaderOf('n');
