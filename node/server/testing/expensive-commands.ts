@@ -357,6 +357,7 @@ export const expensiveCommands: Readonly<Record<string, () => Buffer>> = {
   'OBJECT IDLETIME': pipeline(10_000, (key) => ['OBJECT', 'IDLETIME', key]),
   'OBJECT REFCOUNT': pipeline(10_000, (key) => ['OBJECT', 'REFCOUNT', key]),
   'OBJECT VERSION': pipeline(10_000, (key) => ['OBJECT', 'VERSION', key]),
+  'OBJECT WATCHED': pipeline(10_000, (key) => ['OBJECT', 'WATCHED', key]),
   'MEMORY DOCTOR': pipeline(1000, () => ['MEMORY', 'DOCTOR']),
   'MEMORY MALLOC-STATS': pipeline(1000, () => ['MEMORY', 'MALLOC-STATS']),
   'MEMORY PURGE': pipeline(100, () => ['MEMORY', 'PURGE']),
