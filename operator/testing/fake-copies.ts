@@ -75,6 +75,13 @@ export class FakeCopies {
     for (const shard of this.#acknowledged.keys()) this.#acknowledged.set(shard, this.#last(shard));
   }
 
+  /** A node that starts syncs its volume, so no power failure takes what it reports. */
+  sync(node: string): void {
+    for (const [shard, names] of this.#volumes.get(node) ?? []) {
+      this.#stored.set(`${node}/${shard}`, Math.max(...names.map(({ sequence }) => sequence)));
+    }
+  }
+
   /** Somebody deletes the volume of a node. Its data must not be the only copy. */
   deleteVolume(node: string): void {
     this.#volumes.delete(node);

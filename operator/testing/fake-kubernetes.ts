@@ -255,6 +255,7 @@ export class FakeKubernetes {
     if (!before.ok) return;
     const incarnation = (++this.#incarnations).toString(16).padStart(16, '0');
     this.#podOf.set(`${node}/${incarnation}`, pod.metadata.uid);
+    this.copies.sync(node);
     const port = (port: number) => [{ host: `${node}.${cluster}-nodes.default.svc`, port }];
     const write = formatNodeLease({
       ...before.content,
