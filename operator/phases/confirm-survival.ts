@@ -60,7 +60,11 @@ async function findServingMembers(
   return serving;
 }
 
-async function listLeases({ tools, cluster }: Context, kind: LeaseKind): Promise<readonly Lease[]> {
+/** Reads from the API server. Throws ApiError if it doesn't answer. */
+export async function listLeases(
+  { tools, cluster }: Context,
+  kind: LeaseKind,
+): Promise<readonly Lease[]> {
   const { namespace, name } = cluster.metadata;
   try {
     return await tools.leases(namespace).list(leaseLabels(name, kind));

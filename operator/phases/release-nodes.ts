@@ -2,21 +2,43 @@
  * Removes the nodes of a cluster that should have fewer. A pod goes when no Lease names its node any
  * more, and the node itself reports that it has no copy. The Lease of the node goes after the pod.
  */
+
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
+import { parseShardLease, type ShardLeaseContent } from '@r-db/proto/leases.ts';
 import { recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
+import { ordinalOf } from '../object-names.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
+import { listLeases } from './confirm-survival.ts';
 
 /**
  * Returns how many pods the StatefulSet should have now. It always removes the highest ordinal, so a
  * node that still has data keeps all lower ones.
  */
 export async function countPods(context: Context): Promise<number> {
+  const count = await countObservedPods(context);
+  // The write fails if the cached StatefulSet is old, so only a lower number can remove pods.
+  const replicas = context.observed.statefulSet?.spec?.['replicas'];
+  if (typeof replicas === 'number' && replicas <= count) return count;
+  return Math.max(count, await countNamedPods(context));
+}
+
+/** Asks the API server, because old caches can lack whole nodes. */
+async function countNamedPods(context: Context): Promise<number> {
+  const names = (await listLeases(context, 'Shard')).flatMap((lease) => {
+    const parsed = parseShardLease(lease);
+    return parsed.ok ? nodesIn(parsed.content) : [];
+  });
+  const { name } = context.cluster.metadata;
+  return names.reduce((count, node) => Math.max(count, (ordinalOf(name, node) ?? -1) + 1), 0);
+}
+
+async function countObservedPods(context: Context): Promise<number> {
   const { observed, cluster } = context;
   for (const node of observed.nodes.toReversed()) {
     if (!node.isLeaving) break;
@@ -50,12 +72,13 @@ export async function deleteNodeLeases(context: Context): Promise<void> {
 /** True if a shard Lease names the node. Also true if a Lease is missing or can't be parsed. */
 export function isNamed({ shards, shardCount }: Observed, node: string): boolean {
   if (shards.size < shardCount) return true;
-  return [...shards.values()].some(({ content }) => {
-    if (content === undefined) return true;
-    const { assignment, inSync, leader, recoverFrom } = content;
-    const members = [...inSync, leader, recoverFrom];
-    return members.some((member) => member?.node === node) || assignment.includes(node);
-  });
+  return [...shards.values()].some(
+    ({ content }) => content === undefined || nodesIn(content).includes(node),
+  );
+}
+
+function nodesIn({ assignment, inSync, leader, recoverFrom }: ShardLeaseContent): string[] {
+  return [...assignment, ...[...inSync, leader, recoverFrom].flatMap((one) => one?.node ?? [])];
 }
 
 /** Asks a running node, because the Leases in the operator's cache can be old. */

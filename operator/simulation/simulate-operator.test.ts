@@ -14,6 +14,10 @@ describe('the simulated operator', () => {
     expect(failed).to.deep.equal([]);
   }).timeout(120_000);
 
+  it('removes no pod that its old caches do not know', async () => {
+    expect((await simulateOperator(5_197)).violation).to.equal(undefined);
+  }).timeout(120_000);
+
   for (const broken of Object.keys(brokenReports) as BrokenReport[]) {
     it(`notices lost data with the mistake ${broken}`, async () => {
       let violation: string | undefined;
