@@ -105,7 +105,7 @@ describe('clients outside of Kubernetes', function () {
   });
 
   it('run all jobs of a queue while every pod is replaced', async () => {
-    const runs = new Runs();
+    const runs = new Runs({ repeatsStalled: true });
     await using queue = openBullMQ(`redis://${await address()}/1`, runs);
     await runJobs(queue, runs, async () => {
       for (const { metadata } of await nodePods(namespace, name)) {

@@ -20,7 +20,8 @@ describe('job queues of Node.js', () => {
       it(`${name} loses no job when ${which}`, async () => {
         const leader = database.leaderOf(number);
         const node = isOwn ? leader : (leader + 1) % 3;
-        const runs = new Runs();
+        // If another node dies, all jobs must complete without the repetition of stalled ones.
+        const runs = new Runs({ repeatsStalled: isOwn });
         await using queue = open(await database.serviceUrl({ node, number }), runs);
         await runJobs(queue, runs, () => database.kill(leader));
         if (!isOwn) expect(runs.stalled).to.deep.equal([]);

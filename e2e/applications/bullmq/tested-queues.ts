@@ -5,8 +5,14 @@ import { expect } from 'chai';
 import { waitUntil } from '../../cluster/run-command.ts';
 import { programMs } from '../support/limits.ts';
 
-/** If a job has lost its worker, it begins again after 10 s. By default, this takes 30 s. */
-const settings = { lockDuration: 10_000, stalledInterval: 1_000, maxStalledCount: 10 };
+/**
+ * If a job has lost its worker, it begins again after 10 s. By default, this takes 30 s. But Bull also takes a job for stalled
+ * while a slow worker is about to lock it. So without `repeatsStalled`, the queues don't look for such jobs during a test.
+ */
+function settingsOf({ repeatsStalled }: Runs) {
+  const stalledInterval = repeatsStalled ? 1_000 : 3_600_000;
+  return { lockDuration: 10_000, stalledInterval, maxStalledCount: 10 };
+}
 
 /** The options of each kind of job. The ID of a job begins with its kind. */
 const kinds = {
@@ -20,6 +26,11 @@ const kinds = {
 export class Runs {
   readonly all: string[] = [];
   readonly stalled: string[] = [];
+  readonly repeatsStalled: boolean;
+
+  constructor({ repeatsStalled }: { readonly repeatsStalled: boolean }) {
+    this.repeatsStalled = repeatsStalled;
+  }
 
   run(id: string): void {
     const isFirst = !this.all.includes(id);
@@ -48,7 +59,7 @@ export function openBullMQ(url: string, runs: Runs): TestedQueue {
   const connection = { url, maxRetriesPerRequest: null };
   const queue = new Queue('jobs', { connection });
   const run = async ({ id = '' }): Promise<void> => runs.run(id);
-  const worker = new Worker('jobs', run, { connection, concurrency: 4, ...settings });
+  const worker = new Worker('jobs', run, { connection, concurrency: 4, ...settingsOf(runs) });
   queue.on('error', () => undefined);
   worker.on('error', () => undefined);
   worker.on('stalled', (id) => runs.stalled.push(id));
@@ -67,6 +78,7 @@ export function openBullMQ(url: string, runs: Runs): TestedQueue {
 }
 
 export function openBull(url: string, runs: Runs): TestedQueue {
+  const settings = settingsOf(runs);
   const queue = new Bull('mail', url, { redis: { maxRetriesPerRequest: null }, settings });
   queue.on('error', () => undefined);
   queue.on('stalled', ({ id }) => runs.stalled.push(String(id)));
