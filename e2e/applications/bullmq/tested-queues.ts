@@ -82,14 +82,14 @@ export function openBull(url: string, runs: Runs): TestedQueue {
   const queue = new Bull('mail', url, { redis: { maxRetriesPerRequest: null }, settings });
   queue.on('error', () => undefined);
   queue.on('stalled', ({ id }) => runs.stalled.push(String(id)));
-  const processed = queue.process(4, async ({ id }) => runs.run(String(id)));
+  // This promise never resolves if the queue is closed while a worker pauses after a lost connection.
+  void queue.process(4, async ({ id }) => runs.run(String(id)));
   return {
     add: (id, options) => queue.add({}, { ...options, jobId: id }),
     counts: () => queue.getJobCounts(),
     [Symbol.asyncDispose]: async () => {
       await queue.obliterate({ force: true });
       await queue.close();
-      await processed;
     },
   };
 }
