@@ -13,6 +13,7 @@ import type { Sessions } from './core/session-table.ts';
 import type { ShardCore } from './core/shard-core.ts';
 import { CutPace } from './cut-pace.ts';
 import { Departure } from './departure.ts';
+import { redirectDuring } from './early-redirects.ts';
 import { FollowerMemory } from './follower-memory.ts';
 import { GatheredShards } from './gathered-shards.ts';
 import { HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
@@ -233,9 +234,8 @@ export class ShardHost implements AsyncDisposable {
       this.#network?.setDiskFailing(isFailing);
       for (const runner of this.#runners) runner.input({ kind: 'disk', isFailing });
     });
-    for (const [shard, names] of await volume.open(source)) {
-      this.#runners[shard]?.input({ kind: 'copy-found', names });
-    }
+    const copies = await redirectDuring(volume.open(source), this.#redirects, this.#options);
+    for (const [shard, names] of copies) this.#runners[shard]?.input({ kind: 'copy-found', names });
     if (!this.#closed) this.#watchLeases();
   }
 

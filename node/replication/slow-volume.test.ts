@@ -1,5 +1,6 @@
 /** A node whose volume is slower than the network. */
 
+import { setTimeout as wait } from 'node:timers/promises';
 import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
 import { MemoryLeases } from '@r-db/leases/memory-leases.ts';
 import { expect } from 'chai';
@@ -74,5 +75,32 @@ describe('a volume that is slower than a snapshot', () => {
     expect(volume.cuts).to.be.above(2);
     expect(volume.cutsWhileFull).to.equal(0);
     for (const { host } of [leader, follower]) await host[Symbol.asyncDispose]();
+  }).timeout(60_000);
+});
+
+describe('a volume that takes long to read', () => {
+  it('lets its node redirect clients to the leader meanwhile', async () => {
+    const leases = new MemoryLeases({ scheduler: realScheduler });
+    storeShardLease(leases, { ...identity, shard: 0, content: newContent(['demo-0', 'demo-1']) });
+    const options = { leases, onChange: () => {}, minInSync: 1 };
+    const volume = new SlowVolume();
+    const read = Promise.withResolvers<Map<number, never>>();
+    volume.open = () => read.promise;
+    const leader = new EngineNode({ ...options, ordinal: 0 });
+    const starting = new EngineNode({ ...options, ordinal: 1, volume });
+    const addresses = new Map([
+      ['demo-0', await leader.listen()],
+      ['demo-1', await starting.listen()],
+    ]);
+    for (const { host } of [starting, leader]) {
+      host.setAddresses(addresses);
+      host.start();
+    }
+    while (starting.host.otherLeader(0) === undefined) await wait(5);
+    const { port } = addresses.get('demo-0')?.resp ?? {};
+    expect(await starting.run('GET', 'a')).to.equal(`-MOVED 15495 127.0.0.1:${port}\r\n`);
+    read.resolve(new Map<number, never>());
+    while (leader.host.replicas()[0]?.inSync.length !== 2) await wait(5);
+    for (const { host } of [leader, starting]) await host[Symbol.asyncDispose]();
   }).timeout(60_000);
 });
