@@ -37,6 +37,11 @@ describe('simulation of clusters', function () {
     expect(second.trace).to.deep.equal(first.trace);
   });
 
+  it('continues with a restored volume that has every write', async () => {
+    const { violation } = await simulate({ seed: 4999, profile: 'volume-losses' });
+    expect(violation).to.equal(undefined);
+  });
+
   for (const rule of rules) {
     it(`notices ${rule}`, async () => {
       const { violation } = await hunt({ rule, from: 1, seeds: seedsToBreakMax });

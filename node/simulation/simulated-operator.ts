@@ -132,10 +132,11 @@ export class Operator {
 
   /** Chooses the best stored copy. Its node continues with it. */
   async #recover(shard: number, lease: ShardLease): Promise<void> {
-    const { store, names, volumes, world, checkers } = this.#cluster;
+    const { store, names, volumes, world } = this.#cluster;
     const { recoverFrom } = lease;
     if (volumes === undefined || (recoverFrom && volumes.isKept(recoverFrom))) return;
     world.clock.runReactions();
+    const { replacements } = volumes;
     const best =
       world.broken === 'recover-outside-set'
         ? await volumes.findWriter(shard, names)
@@ -147,8 +148,7 @@ export class Operator {
       return;
     }
     // The volume can have been replaced since it was read. Then the next reconcile chooses again.
-    const isKept = volumes.isKept(best) || checkers[shard]?.hasLostWrites === true;
-    if (!isKept || best === recoverFrom) return;
+    if (volumes.replacements !== replacements || best === recoverFrom) return;
     world.note(() => `operator: shard ${shard} continues with the copy of ${best}`);
     store.put(shard, { leader: undefined, recoverFrom: best });
   }

@@ -29,6 +29,8 @@ interface CurrentFault {
 }
 
 export class SimulatedVolumes {
+  /** How often a volume was replaced. */
+  replacements = 0;
   readonly #disks = new Map<string, FakeDisk>();
   readonly #faults = new Map<string, CurrentFault>();
   readonly #failed = new Set<string>();
@@ -63,6 +65,7 @@ export class SimulatedVolumes {
     const backup = isEmpty ? undefined : this.#backups.get(node);
     this.#disks.set(node, backup?.copy() ?? new FakeDisk());
     for (const one of writers) this.#replaced.add(one);
+    this.replacements += 1;
   }
 
   /** Whether the volume still has everything that this process has written. */

@@ -305,6 +305,11 @@ export class ShardCore {
     return this.#state.log.hasPending;
   }
 
+  /** Whether the log has entries that the volume hasn't got yet. */
+  get hasUnstored(): boolean {
+    return this.#state.unstored > 0;
+  }
+
   /** The entries that are not known to be committed. */
   get pending(): readonly LogEntry[] {
     return this.#state.log.pending;
