@@ -6,6 +6,7 @@
  *
  * The versions of Redis and Valkey differ, too. So a reply is right if one of the servers gives it. Differences are grouped by
  * command and replies, and `known-differences.ts` lists those that are intended. Exits with 1 if there are others.
+ * One of the servers must know each command, or it counts as a difference. Neither Valkey 8.1 nor Redis 8.8 knows `DELIFEQ`.
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 import { serveAny } from '../../../server/testing/serve-any.ts';
