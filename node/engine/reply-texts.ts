@@ -192,7 +192,9 @@ export const messages = {
   LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} fields and values: use a smaller COUNT\r\n`,
   LONG_XREAD: '-ERR the keys of an XREAD that waits are too long: read fewer streams\r\n',
   UNBALANCED_STREAMS:
-    "-ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.\r\n",
+    "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.\r\n",
+  UNBALANCED_GROUP_STREAMS:
+    "-ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.\r\n",
   TIMEOUT_INTEGER: '-ERR timeout is not an integer or out of range\r\n',
   GROUP_OPTION:
     '-ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.\r\n',

@@ -58,12 +58,15 @@ export class ScriptReplyReader {
     const { bytes } = this.#calls;
     const isNegative = bytes[this.#at] === 0x2d;
     if (isNegative) this.#at++;
+    const start = this.#at;
     let value = 0;
     for (;;) {
       const digit = (bytes[this.#at++] as number) - 0x30;
       if (digit < 0) break;
       value = value * 10 + digit;
     }
+    // Above 2^53, each step has rounded. Redis rounds once.
+    if (value > Number.MAX_SAFE_INTEGER) value = Number(this.#calls.readText(start, this.#at - 1));
     this.#at++;
     return isNegative ? -value : value;
   }

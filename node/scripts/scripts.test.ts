@@ -38,6 +38,15 @@ const compareAndDelete =
   'if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("DEL", KEYS[1]) end return 0';
 
 describe('scripts', () => {
+  it('get the nearest number for a long integer', () => {
+    const harness = makeScripted();
+    const script = 'return redis.call("INCRBY", KEYS[1], ARGV[1])';
+    for (const integer of ['9223372036854743500', '-9223372036854743500', '90071992547409935']) {
+      run(harness, ['DEL', '{t}a']);
+      expect(evaluate(harness, script, integer)).to.equal(`:${BigInt(Number(integer))}\r\n`);
+    }
+  });
+
   it('read what they have written, and write only once', () => {
     const harness = makeScripted();
     const script = 'redis.call("APPEND", KEYS[1], "x") return redis.call("GET", KEYS[1])';

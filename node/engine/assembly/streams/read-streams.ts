@@ -16,6 +16,8 @@ import {
   MESSAGE_SYNTAX_LENGTH,
   MESSAGE_TIMEOUT_INTEGER,
   MESSAGE_TIMEOUT_INTEGER_LENGTH,
+  MESSAGE_UNBALANCED_GROUP_STREAMS,
+  MESSAGE_UNBALANCED_GROUP_STREAMS_LENGTH,
   MESSAGE_UNBALANCED_STREAMS,
   MESSAGE_UNBALANCED_STREAMS_LENGTH,
   STOP_OUTPUT_FULL,
@@ -107,7 +109,10 @@ export function parseRead(thread: Thread): i32 {
       if (!isIntegerArgument(thread, ++index)) return failNotAnInteger(thread);
       options.most = max<i64>(numberAt(thread, index), 0);
     } else if (word == WORD_STREAMS && more >= 1) {
-      if (more & 1) return fail(thread, MESSAGE_UNBALANCED_STREAMS, MESSAGE_UNBALANCED_STREAMS_LENGTH);
+      if (more & 1) {
+        if (isPlain) return fail(thread, MESSAGE_UNBALANCED_STREAMS, MESSAGE_UNBALANCED_STREAMS_LENGTH);
+        return fail(thread, MESSAGE_UNBALANCED_GROUP_STREAMS, MESSAGE_UNBALANCED_GROUP_STREAMS_LENGTH);
+      }
       options.first = index + 1;
       options.streams = more >> 1;
     } else if (word == WORD_GROUP && more >= 2) {

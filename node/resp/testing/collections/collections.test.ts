@@ -19,7 +19,7 @@ import { streamGroups } from './random-stream-commands.ts';
 
 const sets = {
   collections: { groups, file: new URL('replies-redis-7.0.15.jsonl', import.meta.url) },
-  streams: { groups: streamGroups, file: new URL('streams-redis-7.0.15.jsonl', import.meta.url) },
+  streams: { groups: streamGroups, file: new URL('streams-valkey-8.1.8.jsonl', import.meta.url) },
   places: {
     groups: placeGroups,
     file: new URL('places-valkey-8.1.8.jsonl', import.meta.url),

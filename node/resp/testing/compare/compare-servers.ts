@@ -6,9 +6,10 @@
  *
  * The versions of Redis and Valkey differ, too. So a reply is right if one of the servers gives it. Differences are grouped by
  * command and replies, and `known-differences.ts` lists those that are intended. Exits with 1 if there are others.
- * One of the servers must know each command, or it counts as a difference. Neither Valkey 8.1 nor Redis 8.8 knows `DELIFEQ`.
+ * One of the servers must know each command, or it counts as a difference. Valkey 9.1 and Redis 8.8 together know all.
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util';
+import { Sweeper } from '../../../server/sweeper.ts';
 import { serveAny } from '../../../server/testing/serve-any.ts';
 import { comparable, type Value } from '../collections/comparable-reply.ts';
 import { isKnown } from './known-differences.ts';
@@ -97,6 +98,8 @@ let passing = 0;
 
 await using served = await serveAny(3, { shards: 12 });
 const own = served.ports[0] ?? 0;
+// As in a real node, the sweep frees the pages of the large collections that FLUSHALL has removed.
+const sweepers = served.nodes.map(({ services }) => new Sweeper(services));
 const startedMs = performance.now();
 let reportedMs = startedMs;
 for (let seed = firstSeed; compared < total; seed++) {
@@ -134,6 +137,7 @@ for (let seed = firstSeed; compared < total; seed++) {
     console.error(`${compared} commands, seed ${seed}, ${differences.size} differences`);
   }
 }
+for (const sweeper of sweepers) sweeper.stop();
 const list = [...differences].sort(([, a], [, b]) => b.count - a.count);
 for (const [key, { count, seed, own: reply, others, before }] of list.slice(
   0,

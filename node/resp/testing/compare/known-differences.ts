@@ -17,8 +17,13 @@ const differences: readonly KnownDifference[] = [
 /** Ranges of names have no defined result if the members have different scores. Redis then returns some of them. */
 const undefinedRange = /^(BYLEX|Z\w*LEX\w*)$/i;
 
+/** The lowest index overflows in Redis, which then changes an element. */
+const overflows = ([name = '', , index]: readonly string[]): boolean =>
+  /^LSET$/i.test(name) && index === '-9223372036854775808';
+
 /** `commands`: those that the reply belongs to. */
 export function isKnown(reply: string, commands: readonly (readonly string[])[]): boolean {
   const isUndefined = commands.some((words) => words.some((word) => undefinedRange.test(word)));
-  return isUndefined || differences.some((difference) => reply.startsWith(difference.reply));
+  if (isUndefined || commands.some(overflows)) return true;
+  return differences.some((difference) => reply.startsWith(difference.reply));
 }
