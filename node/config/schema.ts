@@ -251,7 +251,7 @@ export const settings = {
     of: ['EverySecond', 'Always'],
     fallback: 'EverySecond',
     meaning:
-      'With RDB_DATA_DIRECTORY: Always: a leader confirms a write only after a sync of its disk. EverySecond: the syncs follow soon.',
+      'With RDB_DATA_DIRECTORY: Always: a write is confirmed only after all in-sync copies have synced it. EverySecond: the syncs follow soon.',
   }),
   leases: text({
     name: 'RDB_LEASES',

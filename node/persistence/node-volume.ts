@@ -58,6 +58,7 @@ interface RequestedLoad {
 const none = new Uint8Array(0);
 
 export class NodeVolume implements ReplicaVolume, AsyncDisposable {
+  readonly syncsAlways: boolean;
   readonly #options: NodeVolumeOptions;
   readonly #folder: string;
   readonly #index = new CopyIndex();
@@ -78,12 +79,12 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
 
   constructor(options: NodeVolumeOptions) {
     this.#options = options;
+    this.syncsAlways = options.syncsAlways ?? false;
     this.#folder = join(options.folder, 'log');
   }
 
   async open(source: CopySource): Promise<ReadonlyMap<number, readonly StoredName[]>> {
     const { folder, owner, disk, lock, scheduler, onFailure } = this.#options;
-    const { syncsAlways = false } = this.#options;
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
     this.#lock = await lock(folder);
     await disk.makeFolder(this.#folder);
@@ -95,7 +96,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       position,
       scheduler,
       fileBytes,
-      syncsAlways,
+      syncsAlways: this.syncsAlways,
       onNewFile: (from) => this.#files.push(from),
       onSynced: (synced, sinceMs) => this.#handleSync(synced, sinceMs),
       onDiskChange: (problem) => this.#handleDiskChange(problem),

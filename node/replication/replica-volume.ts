@@ -10,6 +10,8 @@ import type { CopyName, StoredName } from './core/stored-copy.ts';
  * at most one copy, and a new one replaces the old one as soon as it is complete.
  */
 export interface ReplicaVolume {
+  /** `whenWritten` waits for a sync, and followers acknowledge entries only after it. */
+  readonly syncsAlways: boolean;
   /**
    * Waits until no other process uses the volume, then reads it. Returns the names of each complete
    * copy, by shard. Rejects if the data is damaged or belongs to another cluster. `source` stores

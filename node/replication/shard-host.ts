@@ -137,6 +137,7 @@ export class ShardHost implements AsyncDisposable {
       totalLoss: options.totalLoss,
       shards,
       hasVolume: options.volume !== undefined,
+      syncsAlways: options.volume?.syncsAlways === true,
       replication: { ...replication, logBytesMax: logBytes / shards, logMemory, broken },
     };
     this.#network =

@@ -11,6 +11,7 @@ import { newContent, storeShardLease } from './testing/stored-lease.ts';
 
 /** Has too much to write after each part of a snapshot, until the disk has taken it. */
 class SlowVolume implements ReplicaVolume {
+  readonly syncsAlways = false;
   #isFull = false;
   cuts = 0;
   cutsWhileFull = 0;

@@ -54,6 +54,7 @@ export const profileOf: Readonly<Record<BreakableRule, ProfileName>> = {
   'snapshot-without-sessions': 'snapshots',
   'snapshot-forgotten': 'orphans',
   'commit-unstored': 'single-volumes',
+  'ack-unstored': 'lost-volumes',
   'shrink-unstored': 'hanging-disks',
   'recover-same-generation': 'volumes',
   'recover-outside-set': 'volumes',

@@ -68,8 +68,6 @@ export class Cluster {
   readonly #orphans: Process[] = [];
   /** Earlier processes of a node's pod. They have certainly ended. */
   readonly #gone = new Map<string, Incarnation[]>();
-  /** For each dead process, the shards whose last entries its volume never got. */
-  readonly #unstoredAtDeath = new Map<Incarnation, readonly number[]>();
   readonly #minInSyncBefore: { readonly minInSync: number; readonly sinceMs: number }[];
   #starts = 0;
   failure: Violation | undefined;
@@ -281,7 +279,6 @@ export class Cluster {
    */
   kill(process: Process, refuses = this.world.random() < 0.5): void {
     this.world.note(() => `${process.self} dies`);
-    if (process.alive) this.#unstoredAtDeath.set(process.self, this.#unstoredShards(process));
     process.kill(refuses);
     this.loseSets();
     this.connections.ended(process);
@@ -332,27 +329,13 @@ export class Cluster {
   /** Returns the shards that lose writes with the volume of a node, because no other one has them. */
   needingVolume(node: string): number[] {
     const { store, volumes, nextShard } = this;
+    const isKept = (one: Incarnation) => nodeOf(one) !== node && volumes?.isKept(one) === true;
     return Array.from({ length: nextShard + 1 }, (_, shard) => shard).filter((shard) => {
       const { inSync = [], recoverFrom } = store.lease(shard) ?? {};
       const needed = recoverFrom === undefined ? inSync : [recoverFrom];
-      const isKept = (one: Incarnation) =>
-        nodeOf(one) !== node && volumes?.isKept(one) === true && this.#hasStored(one, shard);
       // A late request could remove all other members.
       return needed.length > 0 && (store.isWriting(node) || !needed.some(isKept));
     });
-  }
-
-  /** A follower acknowledges an entry before its volume has it. */
-  #hasStored(member: Incarnation, shard: number): boolean {
-    const process = this.processes.find(({ self }) => self === member);
-    const unstored = process ? this.#unstoredShards(process) : this.#unstoredAtDeath.get(member);
-    return unstored?.includes(shard) !== true;
-  }
-
-  #unstoredShards(process: Process): number[] {
-    return this.#checkers
-      .map(({ shard }) => shard)
-      .filter((shard) => process.core(shard)?.hasUnstored === true);
   }
 
   lives(member: Incarnation): boolean {

@@ -355,8 +355,8 @@ spec:
                       enum: [Disabled, Log]
                     sync:
                       description: >-
-                        When writes are safe from a power failure of all hosts. EverySecond: within a second. Always: a leader
-                        confirms a write only after a sync of its disk.
+                        When writes are safe from a power failure of all hosts. EverySecond: within a second. Always: a write is
+                        confirmed only after all in-sync copies have synced it.
                       type: string
                       enum: [EverySecond, Always]
                       default: EverySecond

@@ -39,6 +39,8 @@ export interface CoreOptions {
   readonly hasSlots?: boolean;
   /** This node stores its copies on a volume (stored-copy.ts). The default is false. */
   readonly hasVolume?: boolean;
+  /** The volume answers `store` only after a sync (`sync: Always`). The default is false. */
+  readonly syncsAlways?: boolean;
 }
 
 export interface ReplicationOptions {
@@ -331,6 +333,8 @@ export interface State {
   leadership: Leadership | undefined;
   /** The number of `store` effects that the shell has not answered yet. */
   unstored: number;
+  /** For each of these effects, the oldest first: the acknowledgement that waits for it, if any. */
+  readonly waitingAcknowledgements: (Effect | undefined)[];
   /** The disk of this node stores nothing now (failing-disk.ts). */
   isDiskFailing: boolean;
   /**

@@ -6,7 +6,7 @@
  * the disk works, it opens new connections, catches up and joins again.
  */
 
-import type { Intent, State } from './core-state.ts';
+import { emit, type Intent, type State } from './core-state.ts';
 import { successors } from './hand-over.ts';
 import { nextEpoch } from './identity.ts';
 
@@ -30,6 +30,8 @@ export function proposeAbdication(state: State): Intent | undefined {
 /** The volume has written the oldest unanswered `store`. */
 export function handleStored(state: State): void {
   state.unstored--;
+  const acknowledgement = state.waitingAcknowledgements.shift();
+  if (acknowledgement !== undefined) emit(state, acknowledgement);
   if (state.unstored > 0) return;
   // A campaign has waited for this.
   if (state.campaignRead !== undefined) state.needsAllRules = true;

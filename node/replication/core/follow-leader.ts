@@ -31,6 +31,7 @@ import { handleAcknowledgement } from './replicate.ts';
 import { ensureCopy } from './shard-copy.ts';
 import { adoptSplitsOfSnapshot, applySplitsBeforeSnapshot, emitApplied } from './split.ts';
 import {
+  acknowledgeWhenStored,
   continuesLoadedLog,
   hasUnusedLoadedCopy,
   isLogUnconfirmed,
@@ -301,7 +302,7 @@ function applyCommitted(state: State, { committed, reconciledTo }: Following): v
 function sendAcknowledgement(
   state: State,
   { reconciledTo, snapshot }: Following,
-  { from: to, message: asked }: MessageOrigin,
+  received: MessageOrigin,
   full: boolean,
   refused?: number,
 ): void {
@@ -319,11 +320,11 @@ function sendAcknowledgement(
   // The normal case.
   const good = reconciledTo !== undefined && complete;
   if (good && !full && snapshot === undefined) {
-    send(state, to, asked, acknowledgement);
+    acknowledgeWhenStored(state, received, acknowledgement);
     return;
   }
   const problem = full ? 'out-of-memory' : 'gap';
-  send(state, to, asked, {
+  acknowledgeWhenStored(state, received, {
     ...acknowledgement,
     ...(good && !full ? {} : { problem }),
     ...(snapshot === undefined

@@ -59,6 +59,7 @@ export const breakableRules = {
   'snapshot-without-sessions': 'a snapshot contains the sessions and their answers',
   'snapshot-forgotten': 'a replica whose snapshot the leader has forgotten gets a new one',
   'commit-unstored': 'a leader with a volume commits only what its volume has',
+  'ack-unstored': 'with `sync: Always`, a follower acknowledges only what its volume has',
   'shrink-unstored': 'a new leader removes nobody from the set before its volume has its whole log',
   'recover-same-generation': 'a stored copy follows only a leader of its own generation',
   'recover-outside-set': 'only the stored copy of a member of the last in-sync set continues',

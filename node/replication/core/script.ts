@@ -314,7 +314,8 @@ function coreOf([self = '', ...words]: string[]): ShardCore {
     replication: replicationOf(given),
     shards: Number(given.get('shards') ?? 0),
     hasSlots: given.get('slots') !== 'none',
-    hasVolume: given.get('volume') === 'yes',
+    hasVolume: given.has('volume'),
+    syncsAlways: given.get('volume') === 'always',
   });
 }
 

@@ -180,6 +180,7 @@ export class ShardCore {
       previousPromise: undefined,
       leadership: undefined,
       unstored: 0,
+      waitingAcknowledgements: [],
       isDiskFailing: false,
       storedCopy: [],
       leftEpoch: undefined,
@@ -303,11 +304,6 @@ export class ShardCore {
   /** Whether this replica holds entries that it has not applied yet. */
   get hasPending(): boolean {
     return this.#state.log.hasPending;
-  }
-
-  /** Whether the log has entries that the volume hasn't got yet. */
-  get hasUnstored(): boolean {
-    return this.#state.unstored > 0;
   }
 
   /** The entries that are not known to be committed. */

@@ -6,7 +6,7 @@
  * ones are stored, too. The leader commits a batch only when its own volume has it.
  */
 
-import { emit, type Intent, isBroken, type State } from './core-state.ts';
+import { emit, type Intent, isBroken, type MessageOrigin, type State } from './core-state.ts';
 import {
   type Generation,
   type Incarnation,
@@ -16,6 +16,7 @@ import {
 } from './identity.ts';
 import type { CurrentLease } from './lease.ts';
 import type { LogEntry, Position } from './position.ts';
+import type { MessageBody } from './replica-messages.ts';
 
 /**
  * The name of a stored copy: the incarnation that wrote it, and its generation. A copy that was
@@ -37,6 +38,22 @@ export function storeEntries(state: State, entries: readonly LogEntry[]): void {
   if (entries.length === 0) return;
   state.unstored++;
   emit(state, { kind: 'store', entries, applied: state.log.applied.sequence });
+}
+
+/**
+ * Sends the acknowledgement of a follower. With `sync: Always`, it waits for all entries that the volume has got so far
+ * (rule: ack-unstored). It replaces an earlier one that waits for the same entries.
+ */
+export function acknowledgeWhenStored(
+  state: State,
+  { from, message: { epoch, generation } }: MessageOrigin,
+  body: Extract<MessageBody, { kind: 'acknowledgement' }>,
+): void {
+  const { options, unstored } = state;
+  const effect = { kind: 'send', to: from, message: { generation, epoch, body } } as const;
+  if (options.syncsAlways && unstored > 0 && !isBroken(state, 'ack-unstored')) {
+    state.waitingAcknowledgements[unstored - 1] = effect;
+  } else emit(state, effect);
 }
 
 /**
