@@ -32,13 +32,14 @@ const turnMsMax = 15;
 /** Only scripts that write can take longer. Then their writes are undone or committed. */
 const scriptTurnMsMax = scriptLimits.writingCpuMicrosecondsMax / 1000 + turnMsMax;
 /**
- * Commands that return or copy thousands of members don't run in slices, and each member can be in another part of the
- * memory. Heartbeats have much more time.
+ * Commands that return a result for each of thousands of members don't run in slices, and each member can be in another part of the
+ * memory. Heartbeats have much more time. docs/redis.md names them.
  */
 const memberMsMax = 30;
 const longCommands: ReadonlySet<string> = new Set([
-  ...['HGETDEL', 'HGETEX', 'SPOP', 'SRANDMEMBER', 'ZRANDMEMBER', 'ZRANGEBYLEX'],
-  ...['ZRANGESTORE', 'ZREVRANGEBYLEX'],
+  ...['HEXPIRE', 'HEXPIREAT', 'HGETDEL', 'HGETEX', 'HPEXPIRE', 'HPEXPIREAT', 'HSETEX'],
+  ...['SMISMEMBER', 'SPOP', 'SRANDMEMBER', 'BZMPOP', 'ZMPOP', 'ZPOPMAX', 'ZPOPMIN', 'ZRANDMEMBER'],
+  ...['ZRANGEBYLEX', 'ZRANGESTORE', 'ZREVRANGEBYLEX'],
 ]);
 /**
  * Other programs and garbage collection disturb single measurements, so the shortest one counts. The first ones

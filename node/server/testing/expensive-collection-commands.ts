@@ -67,8 +67,12 @@ const onHash = (...commands: readonly Buffer[]) => {
 /** Most of these fields are far apart in memory. An even number is left for pairs of fields and values. */
 const some = ['0f', '1f'].flatMap((prefix) => names((argumentsMax >> 1) - 4, prefix));
 const onExpiringHash = (...commands: readonly Buffer[]) => {
-  const expiry = one('HEXPIRE', '{t}hash', '9999', 'FIELDS', `${some.length}`, ...some);
-  return () => Buffer.concat([fullHash(), expiry, ...commands]);
+  // In short parts, so that the test measures the commands, and not their preparation.
+  const expiries = Array.from({ length: 8 }, (_, part) => {
+    const fields = some.filter((_field, index) => index % 8 === part);
+    return one('HEXPIRE', '{t}hash', '9999', 'FIELDS', `${fields.length}`, ...fields);
+  });
+  return () => Buffer.concat([fullHash(), ...expiries, ...commands]);
 };
 const onSet = (...commands: readonly Buffer[]) => {
   return () => Buffer.concat([fullSet('{t}set', 200_000), ...commands]);

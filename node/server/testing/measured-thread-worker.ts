@@ -84,6 +84,8 @@ fill();
 scatterLeaders();
 port.on('message', () => {
   port.postMessage(longestMicroseconds / 1000);
+  // Otherwise the pages of removed collections fill the memory if many measurements are repeated.
+  while (engine.sweep(engine.shardNumbers(), 1000, Date.now()) > 0);
   longestMicroseconds = 0;
   before = threadMicroseconds();
 });

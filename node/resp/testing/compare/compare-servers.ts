@@ -113,7 +113,8 @@ for (let seed = firstSeed; compared < total; seed++) {
     const { words, concerns } = steps[index] as ProgramStep;
     const replies = all.map((one) => shown(one[index]));
     const [reply = '', ...others] = replies;
-    if (isKnown(reply, concerns)) {
+    const earlier = steps.slice(0, index).map((step) => step.words);
+    if (isKnown(reply, { commands: concerns, earlier })) {
       known++;
     } else if (findDifference(await runEverywhere(steps, protocol)) !== index) {
       // Some keys expire after milliseconds, and each server is at another command then.
