@@ -6,6 +6,7 @@ import { ClusterWriter } from '@r-db/client/import/cluster-writer.ts';
 import { connect } from '@r-db/client/rdb-client.ts';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
+import { SlotRanges } from '@r-db/proto/slot-ranges.ts';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
@@ -85,14 +86,33 @@ describe('a backup', function () {
 
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('is restored into a cluster with more nodes and shards', async () => {
+  it('is restored into a cluster with more nodes and shards, although a node dies', async () => {
     await using cluster = await start(3, 16);
     await using client = await connect({ addresses: [`127.0.0.1:${cluster.ports[0]?.grpc}`] });
     const refused: string[] = [];
     const onRefusal = (key: Buffer, reason: string) => refused.push(`${key}: ${reason}`);
     const options = { access: {}, timeoutMs: 10_000, signal, onRefusal };
-    await using writer = await ClusterWriter.open(client, options);
-    await restoreBackup({ store: new FolderStore(folder), backup, writer, signal });
+    let writes = 0;
+    let writers = 0;
+    const openWriter = async () => {
+      const writer = await ClusterWriter.open(client, options);
+      writers++;
+      const write: ClusterWriter['write'] = async (database, key, commands) => {
+        // A list would have some elements twice if its commands were simply sent again.
+        if (String(key) === 'long list' && ++writes === 50) {
+          await writer.settle();
+          const { shards } = client.topology();
+          const number = new SlotRanges(shards).shardOfKey(key);
+          const leader = shards.find(({ shard }) => shard === number)?.leader;
+          cluster.nodes.find(({ name }) => name === leader)?.signal('SIGKILL');
+        }
+        await writer.write(database, key, commands);
+      };
+      const dispose = () => writer[Symbol.asyncDispose]();
+      return { write, settle: () => writer.settle(), [Symbol.asyncDispose]: dispose };
+    };
+    await restoreBackup({ store: new FolderStore(folder), backup, openWriter, signal });
+    expect(writers, 'one more than the shards of the backup').to.be.above(4);
     expect(refused).to.deep.equal([]);
     const redis = clientOf(cluster);
     try {
@@ -143,10 +163,9 @@ describe('a backup', function () {
 
   it('is refused as a whole if a file is damaged or missing', async () => {
     const store = new FolderStore(folder);
-    const unused = async (): Promise<void> => expect.fail('the cluster was changed');
-    const writer = { write: unused, settle: unused };
+    const openWriter = async () => expect.fail('the cluster was changed');
     const failure = async (): Promise<string> => {
-      const error = await restoreBackup({ store, backup, writer, signal }).then(
+      const error = await restoreBackup({ store, backup, openWriter, signal }).then(
         () => undefined,
         (thrown: unknown) => thrown,
       );

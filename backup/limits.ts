@@ -18,7 +18,7 @@ export const scanBytes = MiB;
 /** Shards that are read at the same time. More: more load for the nodes at once. */
 export const shardsAtOnce = 4;
 /**
- * How often a shard is read if its leader changes or clients write too fast, and the first delay. Together,
+ * How often a shard is read or restored if its leader changes or clients write too fast, and the first delay. Together,
  * the delays are longer than a failover.
  */
 export const attemptsMax = 10;

@@ -122,9 +122,13 @@ describe('a shard that is read by a backup', function () {
         for (const words of commands) restored.push(words.map(textOf).join(' '));
       },
       settle: async () => undefined,
+      [Symbol.asyncDispose]: async () => undefined,
     };
+    const openWriter = async () => writer;
     const restore = (used: Buffer | undefined) =>
-      restoreBackup({ store, backup, key: used, writer, signal }).catch((error: Error) => error);
+      restoreBackup({ store, backup, key: used, openWriter, signal }).catch(
+        (error: Error) => error,
+      );
     expect(String(await restore(undefined))).to.match(/it is encrypted: give its key$/);
     expect(String(await restore(parseKey('w'.repeat(32))))).to.match(/the key is wrong, or/);
     expect(restored).to.deep.equal([]);

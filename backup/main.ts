@@ -52,8 +52,7 @@ async function run(): Promise<void> {
         if (refusals++ === 0) first = `${key}: ${reason}`;
       };
       const options = { access, signal, timeoutMs: connectMs, onRefusal };
-      await using writer = await ClusterWriter.open(client, options);
-      await restore(writer, given);
+      await restore(() => ClusterWriter.open(client, options), given);
       if (refusals > 0) {
         throw new BackupError(`the cluster refused ${refusals} commands, such as ${first}`);
       }
@@ -79,16 +78,20 @@ async function create(
 }
 
 async function restore(
-  writer: ClusterWriter,
+  openWriter: () => Promise<ClusterWriter>,
   { store, key, replaces, backup: named }: BackupArguments,
 ): Promise<void> {
   const backup = named ?? (await newestBackup(store));
-  const before = replaces ? 0 : await writer.countKeys();
-  if (before > 0) {
-    throw new BackupError(
-      `the cluster already has ${before} keys: use an empty one, or --replace to keep other keys`,
-    );
-  }
-  const keys = await restoreBackup({ store, backup, key, writer, signal: stop.signal });
+  if (!replaces) await requireEmpty(openWriter);
+  const keys = await restoreBackup({ store, backup, key, openWriter, signal: stop.signal });
   print(`${keys} keys restored from ${backup}`);
+}
+
+async function requireEmpty(openWriter: () => Promise<ClusterWriter>): Promise<void> {
+  await using writer = await openWriter();
+  const keys = await writer.countKeys();
+  if (keys === 0) return;
+  throw new BackupError(
+    `the cluster already has ${keys} keys: use an empty one, or --replace to keep other keys`,
+  );
 }

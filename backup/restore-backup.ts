@@ -4,19 +4,25 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';
 import type { ClusterWriter } from '@r-db/client/import/cluster-writer.ts';
+import { RdbError } from '@r-db/client/rdb-error.ts';
+import { delay } from '@r-db/client/retry-delay.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { decrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
 import { commandsOf } from './key-commands.ts';
+import { attemptsMax, retryMs } from './limits.ts';
 import { LoadedShard } from './loaded-shard.ts';
 import { type Manifest, readManifest, type ShardObject } from './manifest.ts';
 import { decodeShard } from './shard-file.ts';
+
+type Writer = Pick<ClusterWriter, 'write' | 'settle'> & AsyncDisposable;
 
 export interface RestoreOptions {
   readonly store: BackupStore;
   readonly backup: string;
   readonly key?: Buffer | undefined;
-  readonly writer: Pick<ClusterWriter, 'write' | 'settle'>;
+  /** Connects to the nodes that the cluster has now. */
+  readonly openWriter: () => Promise<Writer>;
   readonly signal: AbortSignal;
   /** Called after each shard of the backup. */
   readonly onProgress?: (done: number, of: number) => void;
@@ -35,7 +41,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<number> {
   for (const [index, object] of manifest.shards.entries()) {
     signal.throwIfAborted();
     await loadShard(options, object, shard);
-    keys += await writeKeys(options, shard);
+    keys += await writeKeysAgain(options, shard);
     onProgress?.(index + 1, manifest.shards.length);
   }
   return keys;
@@ -75,7 +81,28 @@ async function loadShard(
   }
 }
 
-async function writeKeys({ writer, signal }: RestoreOptions, shard: LoadedShard): Promise<number> {
+/** Repeats the shard if a node ends meanwhile. The first command of each key replaces it. */
+async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Promise<number> {
+  const { openWriter, signal } = options;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await using writer = await openWriter();
+      return await writeKeys(shard, writer, signal).catch(async (error: unknown) => {
+        // The other nodes must finish these commands before they get them again.
+        if (isTemporary(error)) await writer.settle();
+        throw error;
+      });
+    } catch (error) {
+      if (!isTemporary(error) || attempt === attemptsMax) throw error;
+      await delay(retryMs * attempt, signal);
+    }
+  }
+}
+
+const isTemporary = (error: unknown): boolean =>
+  error instanceof RdbError && ['OUTCOME_UNKNOWN', 'UNAVAILABLE'].includes(error.reason);
+
+async function writeKeys(shard: LoadedShard, writer: Writer, signal: AbortSignal): Promise<number> {
   let keys = 0;
   for (const database of shard.databases) {
     for (const entry of shard.keys(database)) {

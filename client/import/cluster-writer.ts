@@ -73,7 +73,7 @@ export class ClusterWriter implements AsyncDisposable {
           });
           nodes.set(name, await Promise.all(Array.from({ length: connectionsPerNode }, open)));
         } catch (error) {
-          if (!(error instanceof RdbError) || error.reason !== 'UNAVAILABLE') throw error;
+          if (!(error instanceof RdbError) || !error.retryable) throw error;
           failures.push(error.message);
         }
       }),
@@ -164,9 +164,13 @@ export class ClusterWriter implements AsyncDisposable {
   }
 
   #fail(message: string): void {
-    const reason = message.startsWith('OOM') ? 'OUT_OF_MEMORY' : 'INVALID';
-    this.#failure ??= new RdbError(reason, `the cluster refuses the import: ${message}`);
+    this.#failure ??= new RdbError(reasonOf(message), `the cluster refuses the import: ${message}`);
   }
+}
+
+function reasonOf(reply: string): RdbError['reason'] {
+  if (reply.startsWith('OOM')) return 'OUT_OF_MEMORY';
+  return /^(CLUSTERDOWN|NOREPLICAS|TRYAGAIN|UNKNOWN) /.test(reply) ? 'UNAVAILABLE' : 'INVALID';
 }
 
 /** Nodes that have just started learn the addresses of all nodes a moment after the leaders. */
