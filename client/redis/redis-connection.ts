@@ -36,7 +36,8 @@ export class RedisConnection implements AsyncDisposable {
   #willFlush = false;
   #isStreaming = false;
   #failure: RdbError | undefined;
-  #onProgress: (() => void) | undefined;
+  /** Resolves after the next replies. Several callers can wait for it, such as one for each master of an import. */
+  #progress: PromiseWithResolvers<void> | undefined;
 
   private constructor(socket: Socket, name: string) {
     this.#socket = socket;
@@ -44,7 +45,7 @@ export class RedisConnection implements AsyncDisposable {
     socket.on('data', this.#receive);
     socket.on('error', (error) => this.#fail(error.message));
     socket.on('close', () => this.#fail('it was closed'));
-    socket.on('drain', () => this.#onProgress?.());
+    socket.on('drain', () => this.#reportProgress());
   }
 
   /**
@@ -163,10 +164,14 @@ export class RedisConnection implements AsyncDisposable {
 
   async #until(holds: () => boolean): Promise<void> {
     while (!holds() && this.#failure === undefined) {
-      await new Promise<void>((resolve) => {
-        this.#onProgress = resolve;
-      });
+      this.#progress ??= Promise.withResolvers();
+      await this.#progress.promise;
     }
+  }
+
+  #reportProgress(): void {
+    this.#progress?.resolve();
+    this.#progress = undefined;
   }
 
   #flush(): void {
@@ -200,7 +205,7 @@ export class RedisConnection implements AsyncDisposable {
       this.#waiting = this.#waiting.slice(this.#answered);
       this.#answered = 0;
     }
-    this.#onProgress?.();
+    this.#reportProgress();
   };
 
   #fail(why: string): void {
@@ -211,7 +216,7 @@ export class RedisConnection implements AsyncDisposable {
     this.#waiting = [];
     this.#answered = 0;
     for (const onReply of waiting) onReply(this.#failure);
-    this.#onProgress?.();
+    this.#reportProgress();
   }
 }
 
