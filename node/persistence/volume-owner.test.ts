@@ -25,6 +25,19 @@ describe('the owner of a volume', () => {
     expect(refusal).to.contain('its clusterId is other, not c. Choose another folder');
   });
 
+  it('survives a power failure, also if the first process ended before its sync', async () => {
+    const disk = new FakeDisk();
+    const { fault } = disk;
+    disk.fault = (call) => {
+      if (call === 'sync') throw new Error('killed');
+    };
+    await checkOwner(disk, 'data', owner).catch(() => undefined);
+    disk.fault = fault;
+    await checkOwner(disk, 'data', owner);
+    const content = disk.failPower(() => 0).files.get('data/owner.json')?.bytes;
+    expect(String(content)).to.contain('demo-0');
+  });
+
   it('must not be a newer build', async () => {
     const refusal = await refusalAfter((text) => text.replace('"format":1', '"format":3'));
     expect(refusal).to.contain('a newer build of r_db has written data, in format 3');

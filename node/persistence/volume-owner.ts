@@ -37,24 +37,29 @@ export async function checkOwner(disk: Disk, folder: string, owner: VolumeOwner)
       if (hasData) throw new VolumeError(`${path} is damaged: restore it from a backup`);
       await file.truncate(0);
       await file.write(Buffer.from(JSON.stringify(expected)), 0);
-      await file.sync();
-      await disk.syncFolder(folder);
-      return;
-    }
-    const { format: foundFormat } = found;
-    if (foundFormat !== format) {
-      throw new VolumeError(
-        `a newer build of r_db has written ${folder}, in format ${foundFormat}. Nothing was changed: start that build again, or a later one`,
-      );
-    }
-    for (const [name, value] of Object.entries(owner)) {
-      if (found[name] === value) continue;
-      throw new VolumeError(
-        `${folder} belongs to another cluster or node: its ${name} is ${found[name]}, not ${value}. Choose another folder`,
-      );
-    }
+    } else requireOwner(found, { folder, owner });
+    // Also if it exists: the process that wrote it can have been killed before its sync.
+    await file.sync();
+    await disk.syncFolder(folder);
   } finally {
     await file.close();
+  }
+}
+
+function requireOwner(
+  found: NonNullable<ReturnType<typeof parseOwner>>,
+  { folder, owner }: { readonly folder: string; readonly owner: VolumeOwner },
+): void {
+  if (found.format !== format) {
+    throw new VolumeError(
+      `a newer build of r_db has written ${folder}, in format ${found.format}. Nothing was changed: start that build again, or a later one`,
+    );
+  }
+  for (const [name, value] of Object.entries(owner)) {
+    if (found[name] === value) continue;
+    throw new VolumeError(
+      `${folder} belongs to another cluster or node: its ${name} is ${found[name]}, not ${value}. Choose another folder`,
+    );
   }
 }
 
