@@ -17,9 +17,9 @@ const differences: readonly KnownDifference[] = [
 /** Ranges of names have no defined result if the members have different scores. Redis then returns some of them. */
 const undefinedRange = /^(BYLEX|Z\w*LEX\w*)$/i;
 
-/** The lowest index overflows in Redis, which then changes an element. */
+/** An index with more than 32 bits overflows in Redis, which then changes an element. */
 const overflows = ([name = '', , index]: readonly string[]): boolean =>
-  /^LSET$/i.test(name) && index === '-9223372036854775808';
+  /^LSET$/i.test(name) && Math.abs(Number(index)) >= 2 ** 31;
 
 /** Of places with equal distances, `COUNT` can keep any. Returns the keys in which such a search can have stored its result. */
 function keysWithTies(words: readonly string[]): readonly string[] {
