@@ -129,12 +129,14 @@ function indexBytes(): i64 {
 }
 
 /**
- * If memory is short, compaction starts when a sixteenth of it is wasted, otherwise at a quarter.
+ * Compaction starts when an eighth of the used memory is wasted, so that new values take that memory, and the process doesn't grow.
+ * Less than a sixty-fourth of the budget isn't worth the work. If memory is short, a sixteenth of the budget is enough.
  */
 function isWasteful(): bool {
   const arena = header();
   const isShort = arena.usedUnits > arena.budgetUnits - (arena.budgetUnits >> 2);
-  return wastedUnits() > arena.budgetUnits >> (isShort ? 4 : 2) || needsFreeUnits();
+  const most = isShort ? arena.budgetUnits >> 4 : max(arena.usedUnits >> 3, arena.budgetUnits >> 6);
+  return wastedUnits() > most || needsFreeUnits();
 }
 
 function shouldStart(): bool {
