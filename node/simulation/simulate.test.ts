@@ -42,6 +42,11 @@ describe('simulation of clusters', function () {
     expect(violation).to.equal(undefined);
   });
 
+  it('keeps the leader if its deleted Lease is created again', async () => {
+    const { violation } = await simulate({ seed: 19_435, profile: 'stops' });
+    expect(violation).to.equal(undefined);
+  });
+
   for (const rule of rules) {
     it(`notices ${rule}`, async () => {
       const { violation } = await hunt({ rule, from: 1, seeds: seedsToBreakMax });

@@ -36,6 +36,7 @@ interface Answer {
   readonly generation: Generation | undefined;
   readonly epoch: number;
   readonly last: Position;
+  readonly isLeading: boolean;
   readonly lease: ShardLease | undefined;
 }
 
@@ -236,7 +237,13 @@ export class Operator {
     );
     const order = (a: Position, b: Position) => a.epoch - b.epoch || a.sequence - b.sequence;
     const [best] = members.map(({ last }) => last).sort((a, b) => order(b, a));
-    const holders = members.filter(({ last }) => best !== undefined && order(last, best) === 0);
+    // As in the real operator, a leader stays. It still commits, so the logs in the answers can be outdated.
+    const leader = members.find((one) => one.isLeading && one.epoch === highest);
+    const holders = members.filter(({ self, last }) =>
+      leader === undefined
+        ? best !== undefined && order(last, best) === 0
+        : world.broken === 'lease-anew-outside-set' || leader.lease?.inSync.includes(self),
+    );
     const inSync = holders.map(({ self }) => self);
     world.note(() => `operator: Lease of shard ${shard} created again, set=${inSync}`);
     // No node has data. The newest known Lease may have had no leader. But a later one, which no
@@ -252,6 +259,7 @@ export class Operator {
       assignment,
       epoch: next,
       generation: ofData,
+      leader: leader?.self,
       inSync,
       firstSlot: newest.firstSlot,
     });
@@ -277,5 +285,7 @@ function answerOf(process: Process, shard: number): Answer | undefined {
   // The node has not noticed yet that the Lease is missing, so it would continue with it.
   if (lastKnown !== undefined && lost === undefined) return undefined;
   const { generation, epoch } = core.holding;
-  return { self: process.self, generation, epoch, last: core.positions.last, lease: lastKnown };
+  const { last } = core.positions;
+  const isLeading = core.leading !== undefined;
+  return { self: process.self, generation, epoch, last, isLeading, lease: lastKnown };
 }
