@@ -3,6 +3,7 @@
  * lost.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { shardsDefault, shardsMax } from '@r-db/proto/limits.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { BenchError } from '../errors.ts';
 import {
@@ -29,6 +30,11 @@ const options = {
   kills: number('kills of each store', { min: 1, max: 1_000, preset: 30 }),
   rate: number('writes a second', { min: 100, max: 1_000_000, preset: 20_000 }),
   lanes: number('writers, each with a key of its own', { min: 64, max: 4096, preset: 640 }),
+  shards: number('shards of r_db; at most --lanes', {
+    min: 3,
+    max: shardsMax,
+    preset: shardsDefault,
+  }),
   output: outputOption,
 };
 
@@ -54,11 +60,14 @@ export const failover = command({
   brief: '--kills 1 --rate 1000 --lanes 64 --of r_db,redis-2s,etcd',
   options,
   async run(settings, context): Promise<Report> {
+    if (settings.shards > settings.lanes) throw new BenchError('--lanes must be at least --shards');
     const program = await buildFailoverWriter(context);
     const results: Result[] = [];
     for (const name of settings.of) {
       context.progress(`starting ${name}`);
-      await using subject = await startSubject(name, settings.etcd, context);
+      const startMs = performance.now();
+      await using subject = await startSubject(name, settings, context);
+      context.progress(`${name} is ready after ${digits((performance.now() - startMs) / 1000)} s`);
       await using writer = new Writer({
         ...{ program, protocol: subject.protocol, ports: subject.ports, groups: subject.groups },
         ...{ ratePerSecond: settings.rate, lanes: settings.lanes },
@@ -75,12 +84,12 @@ export const failover = command({
 
 function startSubject(
   name: (typeof subjects)[number],
-  etcd: string | undefined,
+  { etcd, shards }: { readonly etcd: string | undefined; readonly shards: number },
   { environment }: Context,
 ): Promise<Subject> {
   switch (name) {
     case 'r_db':
-      return startRdbSubject(3);
+      return startRdbSubject(shards);
     case 'redis-2s':
       return startRedisSubject(2_000);
     case 'redis-15s':

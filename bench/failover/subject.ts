@@ -20,8 +20,9 @@ export interface Subject extends AsyncDisposable {
   restore(): Promise<void>;
 }
 
-export async function startRdbSubject(factor: number): Promise<Subject> {
-  const cluster = await startLocalRdb({ nodes: 3, factor, leaders: 'spread' });
+export async function startRdbSubject(shards: number): Promise<Subject> {
+  const factor = 3;
+  const cluster = await startLocalRdb({ nodes: 3, factor, leaders: 'spread', shards });
   return {
     title: `r_db ${await projectVersion()}, factor ${factor}`,
     protocol: 'resp',

@@ -2,6 +2,7 @@
 import { connect, RdbError } from '@r-db/client';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { LocalCluster } from '@r-db/node/dev/local-cluster.ts';
+import { shardsDefault } from '@r-db/proto/limits.ts';
 import { shardToSlots } from '@r-db/proto/slots.ts';
 import { BenchError } from '../errors.ts';
 import { limits } from '../limits.ts';
@@ -15,6 +16,8 @@ export interface RdbShape {
   readonly leaders: 'one' | 'spread';
   /** The nodes store their data in this folder. Undefined: only in memory. */
   readonly data?: string;
+  /** Default: that of the product. */
+  readonly shards?: number;
 }
 
 /**
@@ -22,7 +25,7 @@ export interface RdbShape {
  * `memoryLimitBytes` is the limit of each node.
  */
 export async function startLocalRdb(
-  { nodes, factor, leaders, data }: RdbShape,
+  { nodes, factor, leaders, data, shards = shardsDefault }: RdbShape,
   memoryLimitBytes: number = limits.nodeMemoryBytes,
   settings: Readonly<Record<string, string>> = {},
 ): Promise<LocalCluster> {
@@ -34,6 +37,7 @@ export async function startLocalRdb(
     settings,
     replicationFactor: factor,
     data,
+    shards,
     ...(leaders === 'one' ? { leader: 0 } : {}),
   };
   const cluster = await LocalCluster.create(options);
