@@ -163,6 +163,25 @@ describe('rdb import of a live server', function () {
     expect(ordered.code).to.equal(exitCodes.failed);
   });
 
+  it('copies the strings of a source without DUMP, and names its other keys', async () => {
+    const values: Record<string, string> = { text: '$2\r\nhi\r\n', list: '-WRONGTYPE no\r\n' };
+    const answer = ([name = '', key = '']: readonly string[]) =>
+      ({
+        INFO: '$10\r\ndb0:keys=2\r\n',
+        SCAN: '*2\r\n$1\r\n0\r\n*2\r\n$4\r\ntext\r\n$4\r\nlist\r\n',
+        DUMP: "-ERR unknown command 'DUMP'\r\n",
+        GET: values[key],
+        PTTL: ':100000\r\n',
+      })[name] ?? answers[name];
+    await using source = await FakeSource.start({
+      ...{ file, commands: [], answer, refusesReplicas: true },
+    });
+    const ran = await target.rdb(['import', source.url, '--flush']);
+    expect(ran.err).to.contain('not imported: 1, such as "list": the source lacks DUMP');
+    await target.redis.call('SELECT', 0);
+    expect(String(await target.redis.call('GET', 'text'))).to.equal('hi');
+  });
+
   it('ends the pause if a key is different', async () => {
     await using source = await FakeSource.start({
       ...{ file, commands: [['SET', 'place', 'other']] },

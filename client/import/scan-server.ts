@@ -1,10 +1,10 @@
 /** Copies the keys of a server that accepts no replicas, as many hosted services do. */
 import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
-import type { Reply } from '../redis/reply-parser.ts';
+import { ReplyError } from '../redis/reply-parser.ts';
 import type { FollowOptions } from './follow-server.ts';
 import { commandsOf } from './key-commands.ts';
 import { scannedKeys } from './limits.ts';
-import { decodeKey } from './source-keys.ts';
+import { decodeKey, expiryOf, type SourceKey } from './source-keys.ts';
 
 /** Resolves when the cluster has all keys. Changes during the copy can be missing. */
 export async function scanServer(address: RedisAddress, options: FollowOptions): Promise<void> {
@@ -22,34 +22,49 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
       const page = await source.call('SCAN', cursor, 'COUNT', scannedKeys);
       const [next, keys] = page as [Buffer, readonly Buffer[]];
       cursor = next.toString();
-      const replies = await Promise.all(
-        keys.map((key) => Promise.all([source.call('DUMP', key), source.call('PTTL', key)])),
-      );
-      for (const [index, [dumped, lifetimeMs]] of replies.entries()) {
-        await writeKey(options, { database, key: keys[index] as Buffer, dumped, lifetimeMs });
-      }
+      const found = await Promise.all(keys.map((key) => readKey(source, { database, key })));
+      for (const one of found) await writeKey(options, database, one);
     } while (cursor !== '0');
   }
   await writer.settle();
   progress.phase = 'done';
 }
 
-interface DumpedKey {
-  readonly database: number;
-  readonly key: Buffer;
-  readonly dumped: Reply;
-  readonly lifetimeMs: Reply;
+type Place = Parameters<typeof decodeKey>[0];
+
+/** A server without `DUMP`, such as version 0.1 of r_db, can only send its strings. */
+async function readKey(source: RedisConnection, place: Place): Promise<SourceKey> {
+  const { key } = place;
+  const read = (command: string) =>
+    Promise.all([source.call(command, key), source.call('PTTL', key)]);
+  try {
+    return await decodeKey(place, ...(await read('DUMP')));
+  } catch (error) {
+    if (!isReply(error, 'ERR unknown command')) throw error;
+  }
+  try {
+    const [value, lifetimeMs] = await read('GET');
+    if (!Buffer.isBuffer(value)) return { key, parts: [], refused: undefined };
+    const string = { type: 'string', elements: [value], expireAtMs: expiryOf(lifetimeMs) } as const;
+    return { key, parts: [{ ...place, ...string }], refused: undefined };
+  } catch (error) {
+    if (!isReply(error, 'WRONGTYPE')) throw error;
+    return { key, parts: [], refused: 'the source lacks DUMP, so only strings can be copied' };
+  }
 }
+
+const isReply = (error: unknown, start: string): boolean =>
+  error instanceof ReplyError && error.message.startsWith(start);
 
 async function writeKey(
   { writer, report }: FollowOptions,
-  { dumped, lifetimeMs, ...place }: DumpedKey,
+  database: number,
+  { key, parts, refused }: SourceKey,
 ): Promise<void> {
-  const { key, parts, refused } = await decodeKey(place, dumped, lifetimeMs);
   if (refused !== undefined) report.addProblem(refused, key);
   if (parts.length === 0) return;
   // SCAN can return a key twice.
   const commands = parts.flatMap((part, index) => commandsOf(part, index === 0));
-  await writer.write(place.database, key, commands);
+  await writer.write(database, key, commands);
   report.keys++;
 }

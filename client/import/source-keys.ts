@@ -20,6 +20,10 @@ export interface SourceKey {
 const footerBytes = 10;
 const valkeyVersion = 80;
 
+/** Returns the time of the expiry for a reply of PTTL. -2 means that the key has ended since it was read. */
+export const expiryOf = (lifetimeMs: Reply): number | undefined =>
+  lifetimeMs === -1 ? undefined : Date.now() + Number(lifetimeMs);
+
 /** Decodes the reply of DUMP. `lifetimeMs`: the reply of PTTL. */
 export async function decodeKey(
   { database, key }: Pick<KeyPart, 'database' | 'key'>,
@@ -27,7 +31,7 @@ export async function decodeKey(
   lifetimeMs: Reply,
 ): Promise<SourceKey> {
   if (!Buffer.isBuffer(dumped)) return { key, parts: [], refused: undefined };
-  const expireAtMs = Number(lifetimeMs) < 0 ? undefined : Date.now() + Number(lifetimeMs);
+  const expireAtMs = expiryOf(lifetimeMs);
   const version = dumped.readUInt16LE(dumped.length - footerBytes);
   const value = dumped.subarray(1, dumped.length - footerBytes);
   const parts: KeyPart[] = [];
