@@ -181,7 +181,7 @@ function fromNode({ name, id, incarnation, grpc, resp, zone, host }: NodeInfo): 
 
 function fromShard(shard: ShardInfo): TopologyShard {
   const { assigned, requestedMove, refusedMove } = shard;
-  // Nodes of builds before 0.1.0 send no assignment.
+  // Nodes of version 0.1 send no assignment.
   const holders = [shard.leader, ...shard.followers].filter((name) => name !== '');
   return {
     shard: shard.shard,

@@ -9,14 +9,14 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runApplicationTests } from './applications/run.ts';
 import { inNetwork } from './cluster/access.ts';
-import { buildBinaries } from './cluster/build.ts';
+import { buildBinaries, hashOf } from './cluster/build.ts';
 import { down } from './cluster/down.ts';
 import { ClusterError } from './cluster/errors.ts';
 import { heal } from './cluster/faults.ts';
-import { loadedImages } from './cluster/images.ts';
+import { type Image, loadedImages, loadImages } from './cluster/images.ts';
 import { inState, layoutFrom } from './cluster/layout.ts';
 import { requireGo, searchPath } from './cluster/requirements.ts';
-import { runInTerminal } from './cluster/run-command.ts';
+import { runCommand, runInTerminal } from './cluster/run-command.ts';
 import { up } from './cluster/up.ts';
 import { figuresFile, figureTables, readFigures, withFigures } from './history/report.ts';
 import { productName } from './image/product.ts';
@@ -38,6 +38,7 @@ const usage = `Usage: npm run e2e [-- OPTIONS]
   --promise MS       failover.promiseMilliseconds of the clusters in fault tests (${promiseMsDefault});
                      a busy machine needs more
   --seed N           repeats the random actions of a run, which prints its seed
+  --upgrade-from DIR runs only the upgrade from version 0.1 and back; DIR: its checkout, after npm ci
   --figures          writes the figures into ${figuresPage}
 `;
 
@@ -67,6 +68,7 @@ async function main(): Promise<number> {
       kills: { type: 'string', default: `${killsDefault}` },
       promise: { type: 'string', default: `${promiseMsDefault}` },
       seed: { type: 'string', default: `${randomInt(1, 1_000_000)}` },
+      'upgrade-from': { type: 'string' },
       figures: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
@@ -89,15 +91,21 @@ async function main(): Promise<number> {
     const image = values.image ?? productName(checkout);
     return await onExisting(kubeconfig, image, { reports, kills, seed, promiseMs }, grep);
   }
+  const from = values['upgrade-from'];
+  const earlier = from === undefined ? undefined : resolve(process.env['INIT_CWD'] ?? '.', from);
+  const earlierImages = earlier === undefined ? [] : [await imageOf(earlier, reports)];
   // A run of chosen tests needs no applications. `npm run e2e:applications` chooses among them.
-  const applications = values.grep === undefined ? await runApplicationTests(checkout) : 0;
+  const isWhole = values.grep === undefined && earlier === undefined;
+  const applications = isWhole ? await runApplicationTests(checkout) : 0;
   const image = productName(checkout);
   const writeFigures = values.figures;
   const { binaries, started } = await up(layout, process.env);
   await heal(); // Cuts of an earlier run that was killed.
   try {
+    await loadImages(layout, earlierImages);
     const code = await runTests(
       {
+        ...(earlier === undefined ? {} : { earlierCheckout: earlier }),
         ...{ kind: 'own', layout, reports, kills, seed, promiseMs, writeFigures },
         ...{ image, imageId: loadedImages(layout)[image] ?? '' },
         ...{ kubeconfig: inState.kubeconfig(layout, 'admin') },
@@ -109,6 +117,13 @@ async function main(): Promise<number> {
   } finally {
     if (started && !values.keep) await down(layout);
   }
+}
+
+/** Lets another checkout make its image. */
+async function imageOf(other: string, folder: string): Promise<Image> {
+  const archive = join(folder, 'earlier.tar');
+  await runCommand(['npm', 'run', 'image', '--', '--output', archive], { directory: other });
+  return { name: productName(other), archive, id: hashOf(readFileSync(archive)) };
 }
 
 async function onExisting(
@@ -133,6 +148,8 @@ async function runTests(
 ): Promise<number> {
   const folder = join(checkout, 'e2e', 'tests');
   const files = readdirSync(folder).filter((name) => {
+    // It needs a cluster without the current operator.
+    if (tests.earlierCheckout !== undefined) return name === 'upgrade.ts';
     // `*.own.e2e.ts` stop, cut and kill. They must not run on a cluster of other people.
     return name.endsWith('.e2e.ts') && (tests.kind === 'own' || !name.endsWith('.own.e2e.ts'));
   });

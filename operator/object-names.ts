@@ -9,7 +9,7 @@ export const annotations = {
   templateHash: 'rdb.dev/template-hash',
   /** Hash of the fields that the operator last wrote into an object. */
   appliedHash: 'rdb.dev/applied-hash',
-  /** On StatefulSets of builds before 0.1.0: a copy of the hash seed. The operator removes it. */
+  /** On StatefulSets of version 0.1: a copy of the hash seed. The operator removes it. */
   hashSeed: 'rdb.dev/hash-seed',
   /** On the ConfigMap: the generation of each shard up to which losses have been reported. */
   // An old name, which the objects of existing clusters contain.

@@ -27,6 +27,8 @@ export interface TestEnvironment {
   readonly seed: number;
   /** `failover.promiseMilliseconds` of the clusters with injected faults. */
   readonly promiseMs: number;
+  /** For the test of the upgrade: a checkout of version 0.1. The hosts have its image. */
+  readonly earlierCheckout?: string;
 }
 
 /** The environment variable that contains the settings as JSON. */

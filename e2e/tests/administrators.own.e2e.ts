@@ -107,7 +107,7 @@ describe('administrators', function administrators() {
     const { image } = await status('typo');
     expect(image).to.be.a('string');
     expect((await rdb('typo-0', 'set', 'kept', 'yes')).code).to.equal(0);
-    await patch('typo', { image: 'rdb.dev/r-bd:0.1.0' });
+    await patch('typo', { image: 'rdb.dev/r-bd:0.2.0' });
     expect(await waitForReason('typo', 'Degraded', 'NodesUnhealthy')).to.match(
       /typo-\d: .*(Image|image)/,
     );

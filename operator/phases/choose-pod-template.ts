@@ -1,4 +1,4 @@
-/** Chooses the pod template of a cluster, and keeps pods of builds before 0.1.0 working. */
+/** Chooses the pod template of a cluster, and keeps pods of version 0.1 working. */
 import type { JsonObject } from '../canonical-json.ts';
 import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
@@ -57,7 +57,7 @@ function restartedAt({ observed }: Context): string | undefined {
 }
 
 /**
- * True if the hash seed must stay in the ConfigMap, because containers of builds before 0.1.0 can't start
+ * True if the hash seed must stay in the ConfigMap, because containers of version 0.1 can't start
  * without it. The StatefulSet controller may still create such a pod until it has observed the new
  * template.
  */
@@ -69,7 +69,7 @@ export function isSeedNeeded(observed: Observed): boolean {
 }
 
 /**
- * Nodes of builds before 0.1.0 refuse to start with an unknown setting. Their pods therefore keep their
+ * Nodes of version 0.1 refuse to start with an unknown setting. Their pods therefore keep their
  * template until they get another image. The operator's own image is known to be newer.
  */
 function isEarlierImage({ observed, tools }: Context, image: string): boolean {

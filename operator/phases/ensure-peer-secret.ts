@@ -78,7 +78,7 @@ async function newPeerSecret(
 ): Promise<PeerSecret | undefined> {
   const running = observed.nodes.flatMap(({ pod }) => (mayRun(pod) ? [pod] : []));
   if (running.some((pod) => mountsSecret(pod, name))) return undefined;
-  // Clusters of builds before 0.1.0 keep their seed in the ConfigMap, with a copy on the StatefulSet.
+  // Clusters of version 0.1 keep their seed in the ConfigMap, with a copy on the StatefulSet.
   const { statefulSet } = observed;
   const place = { ...keyOf(cluster), name: objectNames(cluster.metadata.name).configMap };
   const configMap = await tools.api.get(resourceTypes.ConfigMap, place);

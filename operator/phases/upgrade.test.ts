@@ -14,7 +14,7 @@ import { World } from '../testing/world.ts';
 
 const testSeed = 'fedcba9876543210';
 
-describe('a cluster of a build before 0.1.0', () => {
+describe('a cluster of version 0.1', () => {
   let world: World;
   beforeEach(async () => {
     world = await World.start();
@@ -35,7 +35,7 @@ describe('a cluster of a build before 0.1.0', () => {
     await world.settle();
     expect(uids()).to.deep.equal(before);
     expect(world.condition('Ready')?.reason).to.equal('AwaitingDataLossAcceptance');
-    expect(world.condition('Ready')?.message).to.contain('nodes of builds before 0.1.0');
+    expect(world.condition('Ready')?.message).to.contain('nodes of version 0.1');
     const { metadata } = world.get(resourceTypes.StatefulSet, 'demo');
     const hash = metadata.annotations?.[annotations.templateHash] ?? '';
     world.annotate({ [annotations.acceptDataLoss]: hash });
@@ -92,7 +92,7 @@ describe('a cluster of a build before 0.1.0', () => {
     expect(secret()?.hashSeed).to.equal(testSeed);
   });
 
-  /** Creates the objects in the same way as an operator before 0.1.0. */
+  /** Creates the objects in the same way as an operator of version 0.1. */
   function makeEarlier(): void {
     const { cluster } = world;
     const resolved = resolveSpec(cluster);

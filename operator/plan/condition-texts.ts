@@ -70,7 +70,7 @@ export function acceptanceText(context: Context): string {
   const outdated = findings.replacement.kind === 'done' ? [] : findings.replacement.outdated;
   const why =
     findings.replacement.kind === 'ask' && findings.replacement.why === 'EarlierNodes'
-      ? 'nodes of builds before 0.1.0 can not send their data to newer ones: copy it into another cluster first'
+      ? 'nodes of version 0.1 can not send their data to newer ones: copy it into another cluster first'
       : `with one copy of each shard, a replaced node loses its data${stuckText(context)}`;
   return (
     `${namesText(outdated)} must be replaced because the spec has changed, and ${why}. ` +

@@ -56,7 +56,7 @@ export function planReplacement(
   );
   const names = outdated.map(({ name }) => name);
   if (outdated.length === 0) return { kind: 'done' };
-  // Nodes of builds before 0.1.0 can't prove the key of the cluster, so newer nodes accept no data from
+  // Nodes of version 0.1 can't prove the key of the cluster, so newer nodes accept no data from
   // them.
   const isCutOff =
     !needsSeedInConfigMap(template.spec) &&

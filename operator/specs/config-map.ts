@@ -51,7 +51,7 @@ export function settingFiles(
   };
 }
 
-/** `seed`: the hash seed, if pods of builds before 0.1.0 still need it here. */
+/** `seed`: the hash seed, if pods of version 0.1 still need it here. */
 export function buildConfigMap(
   cluster: RDbCluster,
   resolved: Reloadable,
@@ -75,7 +75,7 @@ export function settingIn(
   return configMap?.data?.[name];
 }
 
-/** Returns the hash seed that builds before 0.1.0 keep in the ConfigMap. */
+/** Returns the hash seed that version 0.1 keep in the ConfigMap. */
 export function seedOf(configMap: KubernetesObject | undefined): string | undefined {
   const seed = configMap?.data?.[hashSeedEntry];
   return seed !== undefined && /^[0-9a-f]{16}$/.test(seed) ? seed : undefined;

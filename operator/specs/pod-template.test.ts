@@ -48,7 +48,7 @@ describe('the pod template', () => {
     expect(templateOf(everything).hash).to.equal('f3fe3bd7ff92');
   });
 
-  it('has the same bytes as before for nodes of builds before 0.1.0', () => {
+  it('has the same bytes as before for nodes of version 0.1', () => {
     expect(templateOf({}, { mount: mountFiles }).hash).to.equal('b5ba9494649a');
     expect(templateOf(everything, { mount: mountFiles }).hash).to.equal('2e8c8b63ef8f');
   });

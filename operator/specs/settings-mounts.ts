@@ -55,7 +55,7 @@ export function mountDirectories(cluster: string): Delivery {
 }
 
 /**
- * The mounts of builds before 0.1.0, byte for byte: the seed is in the ConfigMap, and the volume lists all
+ * The mounts of version 0.1, byte for byte: the seed is in the ConfigMap, and the volume lists all
  * files.
  */
 export function mountFiles(cluster: string): Delivery {

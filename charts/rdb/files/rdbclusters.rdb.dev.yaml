@@ -194,7 +194,7 @@ spec:
                     - rule: >-
                         self.matches('^([a-zA-Z0-9.-]+(:[0-9]+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:[A-Za-z0-9_][A-Za-z0-9_.-]*)?(@[a-z0-9]+:[0-9a-f]+)?$')
                       message: >-
-                        an image is a name such as registry.example.com/team/r-db:0.1.0, or one with @sha256:… at its
+                        an image is a name such as registry.example.com/team/r-db:0.2.0, or one with @sha256:… at its
                         end: lower-case, without blanks, and without https://
                 imagePullPolicy:
                   description: When Kubernetes pulls the image. The default depends on the image's tag.
