@@ -42,9 +42,10 @@ export class FilledEngine {
     this.engine.setCompression(true);
     let longestSliceMs = 0;
     const start = processorMs();
-    for (let isMore = true; isMore; ) {
+    // The engine also rests after it has rejected a dictionary. A node calls it again a moment later.
+    for (let rests = 0; rests < 2; ) {
       const before = processorMs();
-      isMore = this.engine.compress();
+      if (!this.engine.compress()) rests++;
       longestSliceMs = Math.max(longestSliceMs, processorMs() - before);
     }
     this.recordBytes = this.engine.memoryStatistics().records;

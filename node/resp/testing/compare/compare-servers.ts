@@ -85,10 +85,18 @@ async function runEverywhere(
 }
 
 /** Returns the first command for which no server gives the same reply as r_db; -1: there is none. */
-function findDifference([mine = [], ...others]: readonly (readonly Value[])[]): number {
-  return mine.findIndex((reply, index) =>
-    others.every((replies) => !isDeepStrictEqual(reply, replies[index])),
-  );
+function findDifference(
+  steps: readonly ProgramStep[],
+  [mine = [], ...others]: readonly (readonly Value[])[],
+): number {
+  return mine.findIndex((reply, index) => {
+    const theirs = others.map((replies) => replies[index]);
+    if (theirs.some((one) => isDeepStrictEqual(reply, one))) return false;
+    if (steps[index]?.words[0] !== 'EXEC' || typeof reply === 'string') return true;
+    // Each command of a transaction can have the reply of another server.
+    const lists = theirs.filter((one) => typeof one !== 'string' && one?.length === reply.length);
+    return reply.some((part, at) => lists.every((one) => !isDeepStrictEqual(part, one?.[at])));
+  });
 }
 
 const differences = new Map<string, Difference>();
@@ -106,7 +114,7 @@ for (let seed = firstSeed; compared < total; seed++) {
   const steps = [...randomProgram(seed, programLength)];
   const protocol = String(2 + (Math.floor(seed / 4) % 2));
   const all = await runEverywhere(steps, protocol);
-  const index = findDifference(all);
+  const index = findDifference(steps, all);
   // The servers can have different data after a difference.
   compared += index < 0 ? steps.length : index;
   if (index >= 0) {
@@ -116,7 +124,7 @@ for (let seed = firstSeed; compared < total; seed++) {
     const earlier = steps.slice(0, index).map((step) => step.words);
     if (isKnown(reply, { commands: concerns, earlier })) {
       known++;
-    } else if (findDifference(await runEverywhere(steps, protocol)) !== index) {
+    } else if (findDifference(steps, await runEverywhere(steps, protocol)) !== index) {
       // Some keys expire after milliseconds, and each server is at another command then.
       passing++;
     } else {
