@@ -162,7 +162,8 @@ export class FieldModel {
       }
       case 'RENAME':
       case 'COPY': {
-        if (hash.size === 0) return undefined;
+        // As in Redis, a hash without live fields exists until the sweep removes it.
+        if (hash.size === 0 && reply !== 1 && reply !== 'OK') return undefined;
         this.#hashes.set(first, new Map([...hash].map(([one, field]) => [one, { ...field }])));
         if (command === 'RENAME') hash.clear();
         return undefined;
