@@ -133,6 +133,21 @@ export const faults = {
       replaceVolume(context, process);
     }
   },
+  /**
+   * The disks of the followers hang for a moment. Then the power fails, and the volume of the leader doesn't return. The
+   * other members must have every write.
+   */
+  'leader-volume': (context, process) => {
+    const { cluster } = context;
+    const { node } = someLeader(context) ?? process;
+    const others = cluster.names.filter((name) => name !== node);
+    for (const other of others) cluster.volumes?.breakDisk(other, 'hanging');
+    cluster.world.clock.after(cluster.world.random() * 200, () => {
+      failPower(context);
+      for (const other of others) cluster.volumes?.repairDisk(other);
+      if (cluster.needingVolume(node).length === 0) cluster.replaceVolume(node, true);
+    });
+  },
   /** Several nodes lose their volumes at the same time, and so acknowledged writes. */
   volumes: (context) => {
     const { cluster } = context;

@@ -42,7 +42,7 @@ export const volumeProfiles = {
   /** Nodes also lose their volumes, or get an old state of them. Each shard keeps at least one good copy. */
   'lost-volumes': {
     ...general,
-    faults: { ...general.faults, ...lostVolumes, 'delete-lease': 0 },
+    faults: { ...general.faults, ...lostVolumes, 'leader-volume': 0.03, 'delete-lease': 0 },
     hasVolumes: true,
     syncsAlways: true,
     restartMs: 600,
