@@ -38,7 +38,7 @@ export async function checkOwner(disk: Disk, folder: string, owner: VolumeOwner)
       await file.truncate(0);
       await file.write(Buffer.from(JSON.stringify(expected)), 0);
     } else requireOwner(found, { folder, owner });
-    // Also if it exists: the process that wrote it can have been killed before its sync.
+    // An existing file needs the sync, too. Its writer may have been killed before its own sync.
     await file.sync();
     await disk.syncFolder(folder);
   } finally {

@@ -333,7 +333,7 @@ export interface State {
   leadership: Leadership | undefined;
   /** The number of `store` effects that the shell has not answered yet. */
   unstored: number;
-  /** For each of these effects, the oldest first: the acknowledgement that waits for it, if any. */
+  /** Element n is the acknowledgement that waits for the nth unanswered `store`, if one does. */
   readonly waitingAcknowledgements: (Effect | undefined)[];
   /** The disk of this node stores nothing now (failing-disk.ts). */
   isDiskFailing: boolean;
