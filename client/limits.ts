@@ -91,6 +91,12 @@ export const connectAheadMs = 50;
  */
 export const keepaliveMs = 10_000;
 export const keepaliveTimeoutMs = 5_000;
+/**
+ * Bytes that a node can send on a connection before the client reads them (flow control of HTTP/2).
+ * With the default of 64 KiB, a megabyte needs 16 round trips, and other answers wait behind it.
+ * With more, the answer to a keepalive ping could be too late on a slow network.
+ */
+export const receiveWindowBytes = MiB;
 
 const relations: readonly [boolean, string][] = [
   [batchOperationsMax <= 4096, 'the server takes 4096 operations in a batch'],

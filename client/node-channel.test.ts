@@ -1,6 +1,7 @@
 import { promises as dns } from 'node:dns';
 import { once } from 'node:events';
-import { createServer, type Socket } from 'node:net';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
@@ -52,6 +53,26 @@ describe('the connection to a node follows its name to a new address', function 
     } finally {
       for (const socket of sockets) socket.destroy();
       silent.close();
+    }
+  });
+});
+
+describe('the connection to a node', () => {
+  it('lets the node send a megabyte without waiting for the client', async () => {
+    const server = createHttp2Server();
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const channel = new NodeChannel(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+    try {
+      const call = channel.fetchStats(foundWithinMs).catch(() => undefined);
+      const [stream] = (await once(server, 'stream')) as [ServerHttp2Stream];
+      const { state, remoteSettings } = stream.session ?? expect.fail('the call has no connection');
+      stream.close();
+      await call;
+      expect(state.remoteWindowSize, 'window of the connection').to.be.at.least(1_000_000);
+      expect(remoteSettings.initialWindowSize, 'window of a call').to.be.at.least(1_000_000);
+    } finally {
+      channel.close();
+      server.close();
     }
   });
 });

@@ -15,6 +15,7 @@ import {
   connectAttemptMs,
   keepaliveMs,
   keepaliveTimeoutMs,
+  receiveWindowBytes,
   reconnectMsMax,
   reconnectMsMin,
 } from './limits.ts';
@@ -32,6 +33,7 @@ const channelOptions: ChannelOptions = {
   // Values can be longer than the default limit of 4 MiB.
   'grpc.max_receive_message_length': -1,
   'grpc.max_send_message_length': -1,
+  'grpc-node.flow_control_window': receiveWindowBytes,
   // This library decides about retries, because it knows which requests must not be executed twice.
   'grpc.enable_retries': 0,
   'grpc.service_config_disable_resolution': 1,
