@@ -47,6 +47,11 @@ export class ClientTime {
     return nowMs;
   }
 
+  /** Counts `bytes` more of commands and replies, for the next `isOverAfter`. */
+  addWork(bytes: number): void {
+    this.#bytes += bytes;
+  }
+
   /**
    * Like `isOver`, after `bytes` more of commands and replies. For the hot path: it reads the clock
    * only once in some thousand bytes.

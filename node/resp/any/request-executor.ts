@@ -254,8 +254,7 @@ class Execution implements Parked, Holder {
       return true;
     }
     const { consumed, commands, outputEnd, shard, reason } = engine.result;
-    // This only records the cost. `#runParts` checks the time before the next part or request.
-    context.time.isOverAfter(costOfCall(stop, engine.result, consumed));
+    context.time.addWork(costOfCall(stop, engine.result, consumed));
     const start = this.#at;
     const end = start + consumed;
     // The reply of a command in JavaScript comes later, so the record ends before this command.
