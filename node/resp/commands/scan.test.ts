@@ -12,6 +12,7 @@ async function scanAll(client: RawClient, ...options: readonly string[]): Promis
       string[],
     ];
     found.push(...keys);
+    expect(Number(next), 'node-redis 4 keeps a cursor in a double').to.be.below(2 ** 53);
     cursor = next;
   } while (cursor !== '0');
   return found;
@@ -44,6 +45,19 @@ describe('SCAN', () => {
       },
       { shards: 16 },
     )).timeout(20_000);
+
+  it('returns a higher cursor also if the engine has advanced only a little', () =>
+    withClient(
+      async (client, { engine }) => {
+        await client.expect(['SET', 'a', '1'], '+OK\r\n');
+        engine.scan = (_shard, cursor, { keysMax }) => {
+          return { status: 'ok', cursor: cursor + BigInt(keysMax * 200), looked: 1, entries: [] };
+        };
+        expect(await runCommand(client, 'SCAN', '0', 'COUNT', '1')).to.deep.equal(['1', []]);
+        expect(await runCommand(client, 'SCAN', '1', 'COUNT', '1')).to.deep.equal(['2', []]);
+      },
+      { shards: 1 },
+    ));
 
   it('checks at most COUNT keys, whether they match or not', () =>
     withClient(

@@ -18,6 +18,12 @@ import {
 } from './command.ts';
 
 /**
+ * A cursor of the engine has 62 bits. Clients get the leading 53, because some keep it in a double,
+ * such as node-redis 4. So a page begins a little early, and very rarely repeats a key, as Redis can.
+ */
+const hiddenCursorBits = 9n;
+
+/**
  * The cells of a shard that this node leads. Cells are scanned in order. So a cursor stays valid when
  * shards move or split, and also on another node that leads the same cells later.
  */
@@ -64,7 +70,7 @@ export const scan: ServerCommand = {
       return reply.error('TRYAGAIN The shard that the cursor is in is busy, try again later');
     }
     reply.array(2);
-    reply.bulk(String(found.cursor));
+    reply.bulk(String(found.cursor >> hiddenCursorBits));
     return reply.bulks(found.keys);
   },
 };
@@ -102,6 +108,8 @@ async function collect(
   let bytes = 0;
   let cursor = from;
   let index = indexOfRange(ranges, cursor);
+  // A client that gets its own cursor back would never finish.
+  const hasAdvanced = () => cursor >> hiddenCursorBits > from >> hiddenCursorBits;
   for (let range = ranges[index]; range !== undefined; range = ranges[index]) {
     const { shard, first, end } = range;
     if (cursor <= cursorOfCell(first) && engine.shardStatistics(shard).keys === 0) {
@@ -110,7 +118,7 @@ async function collect(
       continue;
     }
     const scanOptions: ScanOptions = {
-      keysMax: Math.min(left, serverLimits.scanKeysSlice),
+      keysMax: Math.max(1, Math.min(left, serverLimits.scanKeysSlice)),
       bytesMax: serverLimits.scanBytesMax,
       withValues: false,
       database,
@@ -119,7 +127,7 @@ async function collect(
     };
     const part = engine.scan(shard, cursor, scanOptions, clock.nowMs(), clock.monotonicMs());
     if (part.status === 'park') {
-      if (keys.length > 0) {
+      if (keys.length > 0 && hasAdvanced()) {
         return { cursor, keys };
       }
       const waitMs = deadlineMs - clock.monotonicMs();
@@ -138,7 +146,8 @@ async function collect(
     const isAtEnd = part.status !== 'ok' || part.cursor === 0n;
     cursor = isAtEnd ? cursorOfCell(end) : part.cursor;
     if (isAtEnd) index++;
-    if (left <= 0 || turns === 0 || bytes >= serverLimits.scanBytesMax) {
+    const isFull = left <= 0 || turns <= 0 || bytes >= serverLimits.scanBytesMax;
+    if (isFull && hasAdvanced()) {
       return { cursor: index === ranges.length ? endCursor : cursor, keys };
     }
     if (time.isOver) {
@@ -157,8 +166,8 @@ function indexOfRange(ranges: readonly LedRange[], cursor: bigint): number {
 }
 
 /**
- * Parses a cursor as Redis does with strtoull, which accepts leading spaces and a sign. A negative
- * 64-bit integer is an error, but other negative numbers wrap around.
+ * Returns the engine's cursor for that of a client. Redis parses it with strtoull, which accepts leading
+ * spaces and a sign. A negative 64-bit integer is an error, but other negative numbers wrap around.
  */
 export function parseCursor(argument: Buffer | undefined): bigint | undefined {
   const text = shownText(argument);
@@ -168,7 +177,7 @@ export function parseCursor(argument: Buffer | undefined): bigint | undefined {
   }
   const magnitude = BigInt(digits);
   if (magnitude >= 1n << 64n) return undefined;
-  return BigInt.asUintN(64, sign === '-' ? -magnitude : magnitude);
+  return BigInt.asUintN(64, sign === '-' ? -magnitude : magnitude) << hiddenCursorBits;
 }
 
 /** The types of Redis. */
