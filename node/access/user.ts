@@ -17,6 +17,7 @@ export class User {
   #hasAllKeys = false;
   #isLoggedIn = false;
   #isUnlimited = false;
+  #fingerprint = '';
 
   constructor(name: string) {
     this.name = name;
@@ -50,6 +51,11 @@ export class User {
     return this.#database;
   }
 
+  /** Changes if the rights change. */
+  get fingerprint(): string {
+    return this.#fingerprint;
+  }
+
   /** Undefined: the user can do nothing. */
   setRights(rights: Omit<UserRights, 'name'> | undefined): void {
     const { access, keys } = rights ?? { access: 'ReadOnly', keys: [] };
@@ -60,6 +66,7 @@ export class User {
     this.#hasAllKeys = keys.includes('*');
     this.#isLoggedIn = rights !== undefined;
     this.#isUnlimited = this.isAdmin && this.#hasAllKeys && this.#database === undefined;
+    this.#fingerprint = JSON.stringify([this.#isLoggedIn, access, keys, this.#database]);
   }
 
   /** `subcommand`: the second word in upper case, for commands that have subcommands. */

@@ -241,6 +241,70 @@ describe('users', () => {
       { users },
     ));
 
+  for (const port of ['any', 'direct'] as const) {
+    describe(`whose rights change, on the port ${port}`, () => {
+      const writer = { name: 'writer', access: 'ReadWrite' };
+      const changes = [
+        ['no user', [], /^NOAUTH/],
+        ['other keys', [{ ...writer, keys: ['x'] }], /^NOPERM/],
+        ['another database', [{ ...writer, database: 2 }], /^NOPERM/],
+        ['no writes', [{ ...writer, access: 'ReadOnly' }], /^NOPERM/],
+      ] as const;
+
+      async function serveWriter() {
+        const served = await serveAny(1, { users });
+        const [node] = served.nodes;
+        const address = (port === 'any' ? served.ports[0] : node?.port) ?? 0;
+        const [client, admin] = [
+          await RawClient.connect(address),
+          await RawClient.connect(address),
+        ];
+        await client.expect(['AUTH', 'writer', 'writer-secret'], '+OK\r\n');
+        await admin.expect(['AUTH', 'default-secret'], '+OK\r\n');
+        const change = (others: readonly (typeof writer)[]) =>
+          node?.services.users.update(usersOf([{ name: 'default', access: 'Admin' }, ...others]));
+        const stack = new AsyncDisposableStack();
+        for (const one of [served, client, admin]) stack.use(one);
+        return { client, admin, change, [Symbol.asyncDispose]: () => stack.disposeAsync() };
+      }
+
+      for (const [name, others, error] of changes) {
+        it(`stop waiting for elements: ${name}`, async () => {
+          await using served = await serveWriter();
+          const { client, admin, change } = served;
+          client.command('BLPOP', 'jobs', '0');
+          let clients = '';
+          while (!clients.includes('blocked_clients:1')) {
+            clients = String(await runCommand(admin, 'INFO', 'clients'));
+          }
+          change(others);
+          await admin.expect(['RPUSH', 'jobs', 'secret'], ':1\r\n');
+          expect(((await readReply(client)) as Error).message).to.match(error);
+          await admin.expect(['LLEN', 'jobs'], ':1\r\n');
+        });
+
+        it(`lose their queued commands: ${name}`, async () => {
+          await using served = await serveWriter();
+          const { client, admin, change } = served;
+          await client.expect(['MULTI'], '+OK\r\n');
+          await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
+          change(others);
+          expect(await runCommand(client, 'EXEC')).to.be.instanceOf(Error);
+          await admin.expect(['EXISTS', 'a'], ':0\r\n');
+        });
+      }
+
+      it("don't disturb the transactions of others", async () => {
+        await using served = await serveWriter();
+        const { client, change } = served;
+        await client.expect(['MULTI'], '+OK\r\n');
+        await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
+        change([writer]);
+        await client.expect(['EXEC'], '*1\r\n+OK\r\n');
+      });
+    });
+  }
+
   it('end for subscribers, too', () =>
     withClient(
       async (client, { port, services }) => {

@@ -44,6 +44,8 @@ export class CommandGuard {
   readonly #scripts: Pick<ScriptRunner, 'permission'>;
   /** Only while somebody uses MONITOR. */
   #shown: ShownCommands | undefined;
+  /** The fingerprint of the rights with which the last command was checked. */
+  #checkedRights = '';
 
   constructor(options: RunnerOptions, runner: CommandRunner) {
     this.#options = options;
@@ -99,6 +101,7 @@ export class CommandGuard {
     let at = 0;
     let commands = 0;
     while (at < end && owner.runs) {
+      this.#failOutdatedTransaction();
       const permittedEnd = mayRunAll(client) ? end : this.#findPermitted(bytes, at);
       if (permittedEnd > at) {
         const { tracking } = client;
@@ -122,6 +125,13 @@ export class CommandGuard {
     }
     runner.consumed = at;
     return commands;
+  }
+
+  /** Queued commands aren't checked again, so they must not run with changed rights. */
+  #failOutdatedTransaction(): void {
+    const { fingerprint, isUnlimited } = this.#client.user;
+    if (fingerprint !== this.#checkedRights && !isUnlimited) this.#runner.failTransaction();
+    this.#checkedRights = fingerprint;
   }
 
   /** Returns the end of the commands that the client may run, up to the next login. */
@@ -209,6 +219,15 @@ export class CommandGuard {
     owner.fail(`ERR Protocol error: ${needed === 0 ? 'invalid request' : tooLong}`);
     return start;
   }
+}
+
+/** Returns the error if the client has lost the rights for a whole command that was permitted before. */
+export function findLostRights(
+  { user, database }: Client,
+  command: Uint8Array,
+): string | undefined {
+  if (user.isUnlimited) return undefined;
+  return readCommand(command, 0) > 0 ? findUsersProblem(user, database) : notPermitted;
 }
 
 const notPermitted = 'NOPERM this user has no permissions to run this command';

@@ -4,6 +4,7 @@
  */
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { blockMilliseconds, keysBehindStreams } from '../../engine/command-table/stream-keys.ts';
+import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
 import type { CommandReader } from './command-reader.ts';
@@ -116,7 +117,10 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   }
 
   retry(): void {
-    if (!this.isGone) this.send();
+    if (this.isGone) return;
+    const error = findLostRights(this.#options.runner.client, this.#options.command);
+    if (error === undefined) this.send();
+    else this.end(error);
   }
 
   end(error?: string): void {
