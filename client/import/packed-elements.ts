@@ -48,10 +48,10 @@ function readElements(
 export function readListpack(packed: Buffer): Buffer[] {
   return readElements(packed, 6, (bytes, at) => {
     const { element, next } = listpackElement(bytes, at);
-    // Each element ends with its own length, in groups of 7 bits.
-    const length = next - at;
-    const groups = [128, 16_383, 2_097_151, 268_435_455].filter((limit) => length >= limit).length;
-    return { element, next: next + groups + 1 };
+    // Each element ends with its own length, in groups of 7 bits. If all bits are set, servers
+    // such as Redis 7.0 begin with a needless group 0.
+    const groups = Math.ceil((32 - Math.clz32(next - at)) / 7);
+    return { element, next: next + groups + (bytes.readUInt8(next) === 0 ? 1 : 0) };
   });
 }
 

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { sealPayload } from './testing/dump-payload.ts';
 import {
   expectNoLeak,
   frame,
@@ -139,4 +140,40 @@ describe('DUMP and RESTORE of collections', () => {
     expect(restore(harness, 'k2', payload)).to.match(/^-ERR DUMP payload version or checksum/);
     expectNoLeak(harness);
   });
+});
+
+describe('RESTORE of a listpack with an element of 16,383 bytes', () => {
+  const value = 'x'.repeat(16_378);
+  const tails = { 'Redis 7.0': [0x00, 0xff, 0xff], 'Valkey 9.1': [0x7f, 0xff] };
+
+  /** Returns a string of an RDB file. Each small integer is followed by its length. */
+  function pack(before: readonly number[], tail: readonly number[], last: number): number[] {
+    const element = [0xf0, 0xfa, 0x3f, 0, 0, ...Buffer.from(value), ...tail];
+    const elements = [...before.flatMap((number) => [number, 1]), ...element, last, 1, 0xff];
+    const [low, high] = [(elements.length + 6) & 255, (elements.length + 6) >> 8];
+    return [0x80, 0, 0, high, low, low, high, 0, 0, before.length + 2, 0, ...elements];
+  }
+
+  function restore(payload: readonly number[]): Harness {
+    const harness = makeHarness();
+    const command = frame('RESTORE', 'k', '0', sealPayload(Buffer.from(payload)));
+    expect(runBytes(harness, command).text).to.equal('+OK\r\n');
+    return harness;
+  }
+
+  for (const [server, tail] of Object.entries(tails)) {
+    it(`reads a list of ${server}`, () => {
+      const harness = restore([18, 1, 2, ...pack([], tail, 7)]);
+      const { text } = runBytes(harness, frame('LRANGE', 'k', '0', '-1'));
+      expect(text).to.equal(`*2\r\n$16378\r\n${value}\r\n$1\r\n7\r\n`);
+    });
+
+    it(`reads a stream of ${server}`, () => {
+      const firstId = [16, ...Buffer.alloc(15), 1];
+      const entries = pack([1, 0, 1, 9, 0, 2, 0, 0], tail, 4);
+      const harness = restore([15, 1, ...firstId, ...entries, 1, 0, 1, 0]);
+      const { text } = runBytes(harness, frame('XRANGE', 'k', '-', '+'));
+      expect(text).to.contain(`$1\r\n9\r\n$16378\r\n${value}\r\n`);
+    });
+  }
 });

@@ -12,7 +12,7 @@ import {
 } from '../generated/constants';
 import { KIND_BUFFERS, numberScratch, Thread } from '../arena-layout';
 import { countValueWork, fail, failOutOfMemory, PROCEED } from '../commands/command-access';
-import { LISTPACK_END, LISTPACK_HEADER_BYTES, tailBytes } from '../commands/listpack';
+import { LISTPACK_END, LISTPACK_HEADER_BYTES, skipTail } from '../commands/listpack';
 import { findString, readLength } from '../commands/rdb-strings';
 import { copyBytes } from '../memory/bytes';
 import { mayPassBudget } from '../memory/runs';
@@ -296,7 +296,7 @@ function readListpack(thread: Thread, writer: Writer, from: usize, length: u32, 
   for (; at < end; items++) {
     const next = readEntry(thread, writer, at, end);
     if (next == 0) return false;
-    at = next + tailBytes(<u32>(next - at));
+    at = skipTail(at, next);
   }
   return at == end && load<u8>(end) == LISTPACK_END && items > 0 && items % width == 0;
 }

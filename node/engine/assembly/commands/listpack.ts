@@ -6,9 +6,19 @@ import { copyBytes } from '../memory/bytes';
 export const LISTPACK_HEADER_BYTES: u32 = 6;
 export const LISTPACK_END: u32 = 255;
 
-/** Returns how many bytes the length behind an element has. */
-export function tailBytes(bytes: u32): u32 {
+/** Returns how many bytes the length behind an element has in Redis 7.2, whose format DUMP writes. */
+function tailBytes(bytes: u32): u32 {
   return bytes < 128 ? 1 : bytes < 16383 ? 2 : bytes < 2097151 ? 3 : bytes < 268435455 ? 4 : 5;
+}
+
+/**
+ * Returns the address behind the length that follows an element. If all bits of the length are set, older servers begin it
+ * with a needless byte 0. Valkey 9.1 and Redis 8.8 don't.
+ */
+export function skipTail(element: usize, tail: usize): usize {
+  const bytes = <u32>(tail - element);
+  const hasTwoForms = bytes == 16383 || bytes == 2097151 || bytes == 268435455;
+  return tail + tailBytes(bytes) - (hasTwoForms && load<u8>(tail) != 0 ? 1 : 0);
 }
 
 /** Writes the length of an element behind it, in groups of 7 bits, so that it can be read backwards. */

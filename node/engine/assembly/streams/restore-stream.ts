@@ -19,7 +19,7 @@ import { integerItemBytes, integerOfItem, isIntegerItem, writeIntegerItem } from
 import { collectionAt, putPage } from '../collections/page-records';
 import { readEntry, TOO_LONG_STREAM, Writer } from '../collections/restore-collection';
 import { failOutOfMemory, PROCEED } from '../commands/command-access';
-import { LISTPACK_END, LISTPACK_HEADER_BYTES, tailBytes } from '../commands/listpack';
+import { LISTPACK_END, LISTPACK_HEADER_BYTES, skipTail } from '../commands/listpack';
 import { readCount, readNumber } from '../commands/rdb-numbers';
 import { findString } from '../commands/rdb-strings';
 import { copyBytes } from '../memory/bytes';
@@ -156,7 +156,7 @@ function takeElement(thread: Thread, writer: Writer, at: usize, end: usize, isKe
   const next = readEntry(thread, writer, at, end);
   if (next == 0) return 0;
   if (!isKept) writer.at = start;
-  return next + tailBytes(<u32>(next - at));
+  return skipTail(at, next);
 }
 
 /** Stores an integer of a listpack in `thread.number`. Returns the address behind it, or 0. */
