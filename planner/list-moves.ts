@@ -84,7 +84,8 @@ function explainMove(
   if (hasBegun || change === undefined) return necessary('Begun');
   return {
     reason: change.reason,
-    isNecessary: change.reason === 'Spread' && spread === 'Required',
+    isNecessary:
+      change.reason === 'NodeFull' || (change.reason === 'Spread' && spread === 'Required'),
   };
 }
 

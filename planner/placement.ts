@@ -64,6 +64,8 @@ export type MoveReason =
   /** The shard has fewer copies than `replicationFactor`. */
   | 'MissingCopy'
   | 'NodeLeaving'
+  /** The source can't catch up, because its copies need more than its memory budget. */
+  | 'NodeFull'
   /** The host of the leader will be shut down. */
   | 'HostDrained'
   /** The assignment names a node that does not exist. */

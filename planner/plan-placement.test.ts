@@ -139,6 +139,42 @@ describe('necessary moves', () => {
   });
 });
 
+describe('a node whose shards have outgrown its memory while it restarted', () => {
+  const d = 'demo-3';
+  /** The first node has all five shards, and is alone on its host. The last one has room for `room`. */
+  function planFull({ bytes = 30, room = 100, spread = 'Preferred' as 'Preferred' | 'Required' }) {
+    const nodes = nodesOf(4, (ordinal) => ({
+      state: ordinal === 0 ? 'Away' : 'Serving',
+      host: `h${Math.min(ordinal, 1)}`,
+      capacityBytes: ordinal === 3 ? room : 100,
+    }));
+    const shards = [b, b, b, c, c].map((leader) =>
+      shardOf([leader, a], { leader, bytes, inSync: new Set([leader]) }),
+    );
+    const input = { nodes, shards, spread, replicationFactor: 2, balance: false };
+    return { input, ...planPlacement(input) };
+  }
+
+  it('gives away as many copies as it must, even to a host that has one', () => {
+    const move = { kind: 'Copy', from: a, to: d, bytes: 30, reason: 'NodeFull' };
+    const { input, moves, assignments } = planFull({});
+    expect(moves).to.deep.equal(
+      [0, 1].map((shard) => ({ ...move, shard, isNecessary: true, canStart: true })),
+    );
+    const shards = assignments.map((assignment) => shardOf(assignment, { bytes: 30 }));
+    expect(planPlacement({ ...input, shards }).moves).to.deep.equal([]);
+  });
+
+  it('keeps copies that fit into its memory', () => {
+    expect(planFull({ bytes: 20 }).moves).to.deep.equal([]);
+  });
+
+  it('keeps copies that no other node can take', () => {
+    expect(planFull({ room: 30 }).moves).to.deep.equal([]);
+    expect(planFull({ spread: 'Required' }).moves).to.deep.equal([]);
+  });
+});
+
 describe('a move that has begun', () => {
   it('is continued, even if the new copy is not in sync', () => {
     const shard = shardOf([b, a], { leader: a, inSync: new Set([a]), bytes: 5 });

@@ -4,8 +4,9 @@
  *
  * 1. Continue the moves that have begun (`keep-copies.ts`).
  * 2. Place missing copies, and those of leaving nodes (`place-copies.ts`).
- * 3. Spread copies over hosts and zones (`spread-copies.ts`).
- * 4. Even out the data and the load of nodes (`balance-nodes.ts`).
+ * 3. Move copies from nodes that have no memory for them (`relieve-nodes.ts`).
+ * 4. Spread copies over hosts and zones (`spread-copies.ts`).
+ * 5. Even out the data and the load of nodes (`balance-nodes.ts`).
  */
 import { balanceNodes } from './balance-nodes.ts';
 import { Board } from './board.ts';
@@ -14,6 +15,7 @@ import { keepCopies } from './keep-copies.ts';
 import { listMoves } from './list-moves.ts';
 import { choosePreferredLeaders, placeMissingCopies } from './place-copies.ts';
 import type { Placement, PlacementProblem, PlannerInput } from './placement.ts';
+import { relieveFullNodes } from './relieve-nodes.ts';
 import { crowdingOf, spreadCopies } from './spread-copies.ts';
 
 /**
@@ -34,6 +36,7 @@ export function planPlacement(input: PlannerInput): Placement {
 function placeCopies(input: PlannerInput) {
   const board = new Board(input, (shard, nodeOf) => keepCopies(input, shard, nodeOf));
   const incomplete = placeMissingCopies(board, input);
+  relieveFullNodes(board, input);
   choosePreferredLeaders(board, input);
   return { board, problem: findProblem(board, input, incomplete) };
 }

@@ -106,6 +106,24 @@ describe('nodes whose data must leave', () => {
     expect(world.reasonOf('Evictable')).to.equal('OneAtATime');
   });
 
+  it('a node that has no memory for its shards gives some of them to others', async () => {
+    const assigned = () =>
+      world
+        .list(resourceTypes.Lease)
+        .filter(({ metadata }) => metadata.annotations?.['rdb.dev/assignment']?.includes('demo-3'))
+        .map(({ metadata }) => Number(metadata.name.split('-').at(-1)));
+    world.budgetBytes = 1000;
+    world.create({ nodes: 4, replicationFactor: 2, shards: 12 });
+    await world.settle();
+    const before = assigned();
+    world.kubernetes.broken.add('demo-3');
+    await world.settle();
+    for (const shard of before) world.loads.set(shard, { bytes: 1100 / before.length });
+    world.offsetMs += limits.unhealthyAfterMs * 2;
+    await world.settle();
+    expect(assigned()).to.have.length(before.length - 1);
+  });
+
   it('a node that stays away is replaced by copies on others, and gets some back', async () => {
     world.create({ nodes: 4, replicationFactor: 2 });
     await world.settle();
