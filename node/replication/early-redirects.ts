@@ -10,7 +10,7 @@ import type { ShardHostOptions } from './shard-host-options.ts';
 /** Follows the leaders in the Leases until `work` has ended, and returns its result. */
 export async function redirectDuring<Result>(
   work: Promise<Result>,
-  redirects: Pick<Redirects, 'setLeader'>,
+  redirects: Pick<Redirects, 'setEarlyLeader'>,
   options: Pick<ShardHostOptions, 'store' | 'cluster' | 'shards' | 'self'>,
 ): Promise<Result> {
   const { store, cluster, shards } = options;
@@ -20,13 +20,11 @@ export async function redirectDuring<Result>(
     const parsed = parseShardLease(lease);
     if (shard === undefined || shard >= shards || kind !== 'put' || !parsed.ok) return;
     const leader = parsed.content.leader?.node;
-    redirects.setLeader(shard, leader === own ? undefined : leader);
+    redirects.setEarlyLeader(shard, leader === own ? undefined : leader);
   });
   try {
     return await work;
   } finally {
     await watch[Symbol.asyncDispose]();
-    // From now on the cores decide, and they begin without a leader.
-    for (let shard = 0; shard < shards; shard++) redirects.setLeader(shard, undefined);
   }
 }

@@ -14,6 +14,8 @@ export class Redirects {
   readonly #leaders: (string | undefined)[] = [];
   /** The last address that the engine got, by shard. */
   readonly #lastSent: (string | undefined)[] = [];
+  /** Shards whose leader was set before their core knew the Lease. */
+  readonly #early = new Set<number>();
   #addresses: ReadonlyMap<string, NodeAddresses> = new Map();
 
   constructor(engine: Pick<Engine, 'setRedirect'>) {
@@ -26,8 +28,20 @@ export class Redirects {
 
   /** Undefined: no other leader is known. */
   setLeader(shard: number, node: string | undefined): void {
+    this.#early.delete(shard);
     this.#leaders[shard] = node;
     this.#updateRedirect(shard);
+  }
+
+  /** Like `setLeader`, while the core of the shard has no Lease yet. */
+  setEarlyLeader(shard: number, node: string | undefined): void {
+    this.setLeader(shard, node);
+    this.#early.add(shard);
+  }
+
+  /** Called when the core has the Lease. If it has set no leader, it knows none. */
+  dropEarlyLeader(shard: number): void {
+    if (this.#early.has(shard)) this.setLeader(shard, undefined);
   }
 
   setAddresses(addresses: ReadonlyMap<string, NodeAddresses>): void {

@@ -422,6 +422,7 @@ export class ShardHost implements AsyncDisposable {
     this.#hasNewLeases = true;
     this.#requestTurnEnd();
     this.#runnerOf(shard).observed(event);
+    this.#redirects.dropEarlyLeader(shard);
     this.#splits.updateAfterLease(this.#runnerOf(shard));
   }
 
@@ -441,9 +442,8 @@ export class ShardHost implements AsyncDisposable {
     const { totalLoss, replication } = this.#settings;
     runner.setTotalLoss(totalLoss);
     runner.input({ kind: 'settings', ...replication });
-    for (const peer of this.#network?.connected ?? []) {
-      runner.input({ kind: 'peer', incarnation: peer, state: 'up' });
-    }
+    const peers = this.#network?.connected ?? [];
+    for (const peer of peers) runner.input({ kind: 'peer', incarnation: peer, state: 'up' });
     if (this.#isDiskFailing) runner.input({ kind: 'disk', isFailing: true });
     if (this.#departure !== undefined) runner.shutdown();
   }

@@ -101,6 +101,11 @@ describe('a volume that takes long to read', () => {
     const { port } = addresses.get('demo-0')?.resp ?? {};
     expect(await starting.run('GET', 'a')).to.equal(`-MOVED 15495 127.0.0.1:${port}\r\n`);
     read.resolve(new Map<number, never>());
+    // The cores begin their own watch now. Until they have the Lease, the redirect must stay.
+    for (let turn = 0; turn < 1_000; turn++) {
+      expect(starting.host.otherLeader(0)).to.equal('demo-0');
+      await (turn % 100 === 99 ? wait(1) : undefined);
+    }
     while (leader.host.replicas()[0]?.inSync.length !== 2) await wait(5);
     for (const { host } of [leader, starting]) await host[Symbol.asyncDispose]();
   }).timeout(60_000);
