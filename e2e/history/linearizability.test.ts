@@ -78,6 +78,29 @@ describe('linearizability of a history', () => {
     }
     expect(check(history, 100_000)).to.deep.include({ verdict: 'linearizable', operations: 2_000 });
   });
+
+  describe('after an outage with 30 writes of unknown outcome', () => {
+    const values = Array.from({ length: 30 }, (_, index) => `${index}`);
+    const verdictAfterReads = (results: readonly string[]) => {
+      const history = [
+        ...values.map((value) => ({ kind: 'write', value, startMs: 0, endMs: Infinity }) as const),
+        ...results.map(
+          (value, index) =>
+            ({ kind: 'read', value, startMs: 2 * index + 1, endMs: 2 * index + 2 }) as const,
+        ),
+      ];
+      return check(history.map(toOperation), 10_000).verdict;
+    };
+
+    it('accepts reads that find them in any order', () => {
+      expect(verdictAfterReads(values)).to.equal('linearizable');
+      expect(verdictAfterReads(values.toReversed())).to.equal('linearizable');
+    });
+
+    it('rejects a value that returns', () => {
+      expect(verdictAfterReads(['7', '8', '7'])).to.equal('not linearizable');
+    });
+  });
 });
 
 function toOperation({ kind, value, startMs, endMs }: RegisterOperation): Operation {

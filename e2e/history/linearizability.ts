@@ -7,6 +7,8 @@
  *
  * An operation of unknown outcome may take effect at any time after its start, or never. The
  * search tries these last. So it needs no backtracking for a history that is correct without them.
+ * It tries a write only if the next operation can need its value. Otherwise the write can as well take
+ * effect later, and all subsets of the writes of an outage would be tried.
  */
 
 import { unreachable } from '@r-db/proto/unreachable.ts';
@@ -115,10 +117,17 @@ function nextPlaces(place: Place, must: readonly Timed[], may: readonly Timed[])
     firstEndNs = Math.min(firstEndNs, one.endNs);
   }
   const next: Place[] = [];
-  for (const index of unknownCandidates(place, may, firstEndNs)) {
+  const unknown = unknownCandidates(place, may, firstEndNs);
+  const unexplained = [
+    ...candidates.map((index) => must[index]?.operation),
+    ...unknown.map((index) => may[index]?.operation),
+  ].filter((operation) => !canTakeEffect(place.state, operation));
+  for (const index of unknown) {
     const state = applyOperation(place.state, may[index]?.operation);
     // An operation without an effect can be left out.
     if (state === undefined || state === place.state) continue;
+    const isCounter = typeof state === 'number';
+    if (!isCounter && !unexplained.some((operation) => canTakeEffect(state, operation))) continue;
     next.push({ ...place, used: [...place.used, index].sort((a, b) => a - b), state });
   }
   for (const index of candidates.reverse()) {
@@ -127,6 +136,14 @@ function nextPlaces(place: Place, must: readonly Timed[], may: readonly Timed[])
     if (state !== undefined) next.push(advancePlace(place, index, state));
   }
   return next;
+}
+
+/** A compare-and-set of unknown outcome is possible in each state, but matters only if it applies. */
+function canTakeEffect(state: State, operation: Operation | undefined): boolean {
+  const isUnknownSwap = operation?.kind === 'compare-and-set' && operation.outcome === 'unknown';
+  return isUnknownSwap
+    ? state === operation.expected
+    : applyOperation(state, operation) !== undefined;
 }
 
 function unknownCandidates(place: Place, may: readonly Timed[], firstEndNs: number): number[] {

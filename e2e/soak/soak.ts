@@ -2,13 +2,13 @@
  * Runs one soak test on one cluster. Its rounds fill the memory, write under faults, and delete
  * everything. It adds all violations to the findings.
  */
-import { mkdtempDisposable } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lostWrites } from '../history/figures.ts';
 import { check } from '../history/linearizability.ts';
-import type { Operation } from '../history/operation.ts';
+import { type Operation, toLines } from '../history/operation.ts';
 import { RecordedClients } from '../support/recorded-clients.ts';
 import type { Findings } from './findings.ts';
 import { soakLimits } from './limits.ts';
@@ -96,17 +96,22 @@ async function playRound<Kind extends string>(
     await cluster.finishRound?.();
     const history = await recorded.finish();
     // There, an evicted key looks like a lost write. The writers distinguish them.
-    if (!evicts) judgeHistory(history, findings);
+    if (!evicts) await judgeHistory(history, findings);
     return operations + history.length;
   } finally {
     recorded.kill();
   }
 }
 
-function judgeHistory(history: readonly Operation[], findings: Findings): void {
-  for (const fault of check(history).faults) findings.add('not linearizable', fault);
+/** Keeps a history with a fault in a file, because no seed repeats its times. */
+async function judgeHistory(history: readonly Operation[], findings: Findings): Promise<void> {
+  const { verdict, faults } = check(history);
   const lost = lostWrites(history);
-  if (lost > 0) findings.add('acknowledged writes lost', `${lost}`);
+  if (faults.length === 0 && lost === 0) return;
+  const file = join(tmpdir(), `rdb-soak-history-${Date.now()}.jsonl`);
+  await writeFile(file, toLines(history));
+  for (const fault of faults) findings.add(verdict, `${fault} (${file})`);
+  if (lost > 0) findings.add('acknowledged writes lost', `${lost} (${file})`);
 }
 
 /** The time helps to find the lines of a violation in the logs of the nodes. */
