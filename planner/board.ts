@@ -9,7 +9,9 @@ export interface BoardNode {
   readonly zone: string | undefined;
   /** The node can get copies and is part of the balance. */
   readonly isServing: boolean;
-  /** Bytes that moves can fill. */
+  /** Memory budget for data. */
+  readonly capacity: number;
+  /** Bytes that moves can fill, except those that relieve a full node. */
   readonly room: number;
   readonly copies: Set<BoardShard>;
   /** Bytes of all copies. */
@@ -159,6 +161,7 @@ function boardNode(node: PlannerNode, index: number): BoardNode {
     host: host ?? `node ${name}`,
     zone,
     isServing: state === 'Serving',
+    capacity: capacityBytes,
     room: (capacityBytes * limits.fullPercentMax) / 100,
     copies: new Set(),
     bytes: 0,

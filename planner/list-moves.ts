@@ -40,7 +40,8 @@ function movesOf(
   const moves = added.map((node, index): PlannedMove => {
     const from = removed[index];
     const hasBegun = assignment.includes(node.name);
-    const free = node.room - (used.get(node.name) ?? 0);
+    const room = planned.change?.reason === 'NodeFull' ? node.capacity : node.room;
+    const free = room - (used.get(node.name) ?? 0);
     return {
       ...{ shard: planned.index, kind: 'Copy', from, to: node.name, bytes },
       ...explainMove(input, planned, { from, hasBegun, isLeader: false }),

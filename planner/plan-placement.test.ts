@@ -146,7 +146,7 @@ describe('a node whose shards have outgrown its memory while it restarted', () =
     const nodes = nodesOf(4, (ordinal) => ({
       state: ordinal === 0 ? 'Away' : 'Serving',
       host: `h${Math.min(ordinal, 1)}`,
-      capacityBytes: ordinal === 3 ? room : 100,
+      capacityBytes: [100, 100, 60, room][ordinal],
     }));
     const shards = [b, b, b, c, c].map((leader) =>
       shardOf([leader, a], { leader, bytes, inSync: new Set([leader]) }),
@@ -157,7 +157,7 @@ describe('a node whose shards have outgrown its memory while it restarted', () =
 
   it('gives away as many copies as it must, even to a host that has one', () => {
     const move = { kind: 'Copy', from: a, to: d, bytes: 30, reason: 'NodeFull' };
-    const { input, moves, assignments } = planFull({});
+    const { input, moves, assignments } = planFull({ room: 60 });
     expect(moves).to.deep.equal(
       [0, 1].map((shard) => ({ ...move, shard, isNecessary: true, canStart: true })),
     );
@@ -170,7 +170,7 @@ describe('a node whose shards have outgrown its memory while it restarted', () =
   });
 
   it('keeps copies that no other node can take', () => {
-    expect(planFull({ room: 30 }).moves).to.deep.equal([]);
+    expect(planFull({ room: 29 }).moves).to.deep.equal([]);
     expect(planFull({ spread: 'Required' }).moves).to.deep.equal([]);
   });
 });

@@ -2,17 +2,16 @@
  * Moves copies from nodes that can't hold them. While a node restarts, its shards accept writes
  * without it. They can then grow beyond its memory, so it would never catch up and become ready.
  */
-import { type Board, type BoardNode, type BoardShard, hasRoom } from './board.ts';
+import type { Board, BoardNode, BoardShard } from './board.ts';
 import type { PlannerInput } from './placement.ts';
 
 /** Moves as few copies as possible. If no other node has room, they stay. */
 export function relieveFullNodes(board: Board, { nodes }: PlannerInput): void {
   for (const node of board.nodes) {
-    const { state, capacityBytes = Infinity } = nodes[node.index] ?? {};
-    if (state !== 'Away') continue;
+    if (nodes[node.index]?.state !== 'Away') continue;
     const largestFirst = [...node.copies].sort((left, right) => right.bytes - left.bytes);
     for (const shard of largestFirst) {
-      if (node.bytes <= capacityBytes || shard.bytes === 0) break;
+      if (node.bytes <= node.capacity || shard.bytes === 0) break;
       const to = chooseTarget(board, shard, node);
       if (to === undefined) continue;
       board.move(shard, node, to);
@@ -21,12 +20,12 @@ export function relieveFullNodes(board: Board, { nodes }: PlannerInput): void {
   }
 }
 
-/** A copy on the host of another one is better than a copy that is never in sync. */
+/** A full target, or one on the host of another copy, is better than a copy that is never in sync. */
 function chooseTarget(board: Board, shard: BoardShard, from: BoardNode): BoardNode | undefined {
   const crowdingOn = (node: BoardNode) => board.crowding(shard, node, from);
   const [best] = board.nodes
-    .filter((node) => node.isServing && !shard.holders.includes(node) && hasRoom(shard, node))
-    .filter((node) => crowdingOn(node) < Infinity)
+    .filter((node) => node.isServing && !shard.holders.includes(node))
+    .filter((node) => node.bytes + shard.bytes <= node.capacity && crowdingOn(node) < Infinity)
     .sort((left, right) => crowdingOn(left) - crowdingOn(right) || left.bytes - right.bytes);
   return best;
 }
