@@ -86,8 +86,8 @@ export function lagOf(shard: TopologyShard, nodes: readonly NodeStatus[]): numbe
 }
 
 /** Whether the shard has a leader and all copies are in sync. */
-export function isWhole({ leader, followers, inSync }: TopologyShard): boolean {
-  return leader !== undefined && [leader, ...followers].every((name) => inSync.includes(name));
+export function isWhole({ leader, assigned, inSync }: TopologyShard): boolean {
+  return leader !== undefined && assigned.every((name) => inSync.includes(name));
 }
 
 export function keysOf(stats: NodeStats): bigint {
@@ -100,7 +100,7 @@ async function nodeStatus(
   { node, timeoutMs }: { node: TopologyNode; timeoutMs: number },
 ): Promise<NodeStatus> {
   const held = topology.shards.filter(
-    ({ leader, followers }) => leader === node.name || followers.includes(node.name),
+    ({ assigned, inSync }) => assigned.includes(node.name) || inSync.includes(node.name),
   );
   const base = {
     node,

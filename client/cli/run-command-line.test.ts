@@ -230,6 +230,15 @@ describe('rdb', () => {
       expect(out).to.contain('shards 6/8 with a leader, 6/8 with all copies in sync');
     });
 
+    it('counts an assigned copy that is not in sync', async () => {
+      await using behind = await startFakeCluster();
+      behind.change(0, { followers: ['fake-1'], inSync: ['fake-0', 'fake-1'] });
+      const environment = { RDB_ADDRESSES: behind.nodes[0]?.address };
+      const { out } = await rdb(['status'], { environment });
+      expect(out).to.contain('shards 8/8 with a leader, 7/8 with all copies in sync');
+      expect(out).to.match(/fake-2 .* 7\/8 /);
+    });
+
     it('lists shards and slots', async () => {
       const { out } = await rdb(['shards']);
       expect(out.split('\n')[0]).to.match(/^SHARD +SLOTS +LEADER/);
