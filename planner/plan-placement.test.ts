@@ -169,6 +169,12 @@ describe('a node whose shards have outgrown its memory while it restarted', () =
     expect(planFull({ bytes: 20 }).moves).to.deep.equal([]);
   });
 
+  it('keeps copies that are all in sync', () => {
+    const { input } = planFull({});
+    const shards = input.shards.map(({ assignment, bytes }) => shardOf(assignment, { bytes }));
+    expect(planPlacement({ ...input, shards }).moves).to.deep.equal([]);
+  });
+
   it('keeps copies that no other node can take', () => {
     expect(planFull({ room: 29 }).moves).to.deep.equal([]);
     expect(planFull({ spread: 'Required' }).moves).to.deep.equal([]);

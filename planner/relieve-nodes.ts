@@ -6,9 +6,11 @@ import type { Board, BoardNode, BoardShard } from './board.ts';
 import type { PlannerInput } from './placement.ts';
 
 /** Moves as few copies as possible. If no other node has room, they stay. */
-export function relieveFullNodes(board: Board, { nodes }: PlannerInput): void {
+export function relieveFullNodes(board: Board, { nodes, shards }: PlannerInput): void {
   for (const node of board.nodes) {
-    if (nodes[node.index]?.state !== 'Away') continue;
+    // A leaving node that has to stay also counts as away, but it has its copies.
+    const isInSync = ({ index }: BoardShard) => shards[index]?.inSync.has(node.name) === true;
+    if (nodes[node.index]?.state !== 'Away' || [...node.copies].every(isInSync)) continue;
     const largestFirst = [...node.copies].sort((left, right) => right.bytes - left.bytes);
     for (const shard of largestFirst) {
       if (node.bytes <= node.capacity || shard.bytes === 0) break;
