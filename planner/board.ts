@@ -10,7 +10,7 @@ export interface BoardNode {
   /** The node can get copies and is part of the balance. */
   readonly isServing: boolean;
   /** Memory budget for data. */
-  readonly capacity: number;
+  readonly capacityBytes: number;
   /** Bytes that moves can fill, except those that relieve a full node. */
   readonly room: number;
   readonly copies: Set<BoardShard>;
@@ -161,7 +161,7 @@ function boardNode(node: PlannerNode, index: number): BoardNode {
     host: host ?? `node ${name}`,
     zone,
     isServing: state === 'Serving',
-    capacity: capacityBytes,
+    capacityBytes,
     room: (capacityBytes * limits.fullPercentMax) / 100,
     copies: new Set(),
     bytes: 0,

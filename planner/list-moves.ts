@@ -40,7 +40,7 @@ function movesOf(
   const moves = added.map((node, index): PlannedMove => {
     const from = removed[index];
     const hasBegun = assignment.includes(node.name);
-    const room = planned.change?.reason === 'NodeFull' ? node.capacity : node.room;
+    const room = planned.change?.reason === 'NodeFull' ? node.capacityBytes : node.room;
     const free = room - (used.get(node.name) ?? 0);
     return {
       ...{ shard: planned.index, kind: 'Copy', from, to: node.name, bytes },

@@ -5,15 +5,15 @@
 import type { Board, BoardNode, BoardShard } from './board.ts';
 import type { PlannerInput } from './placement.ts';
 
-/** Moves as few copies as possible. If no other node has room, they stay. */
+/** Moves the largest copies first, until the rest fits. A copy stays if no other node has room. */
 export function relieveFullNodes(board: Board, { nodes, shards }: PlannerInput): void {
   for (const node of board.nodes) {
-    // A leaving node that has to stay also counts as away, but it has its copies.
+    // A leaving node is also `Away` if its data fits nowhere else. It doesn't need to catch up.
     const isInSync = ({ index }: BoardShard) => shards[index]?.inSync.has(node.name) === true;
     if (nodes[node.index]?.state !== 'Away' || [...node.copies].every(isInSync)) continue;
     const largestFirst = [...node.copies].sort((left, right) => right.bytes - left.bytes);
     for (const shard of largestFirst) {
-      if (node.bytes <= node.capacity || shard.bytes === 0) break;
+      if (node.bytes <= node.capacityBytes || shard.bytes === 0) break;
       const to = chooseTarget(board, shard, node);
       if (to === undefined) continue;
       board.move(shard, node, to);
@@ -27,7 +27,7 @@ function chooseTarget(board: Board, shard: BoardShard, from: BoardNode): BoardNo
   const crowdingOn = (node: BoardNode) => board.crowding(shard, node, from);
   const [best] = board.nodes
     .filter((node) => node.isServing && !shard.holders.includes(node))
-    .filter((node) => node.bytes + shard.bytes <= node.capacity && crowdingOn(node) < Infinity)
+    .filter((node) => node.bytes + shard.bytes <= node.capacityBytes && crowdingOn(node) < Infinity)
     .sort((left, right) => crowdingOn(left) - crowdingOn(right) || left.bytes - right.bytes);
   return best;
 }

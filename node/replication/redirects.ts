@@ -39,7 +39,7 @@ export class Redirects {
     this.#early.add(shard);
   }
 
-  /** Called when the core has the Lease. If it has set no leader, it knows none. */
+  /** Called when the core has the Lease. Removes the early leader, unless the core has replaced it. */
   dropEarlyLeader(shard: number): void {
     if (this.#early.has(shard)) this.setLeader(shard, undefined);
   }

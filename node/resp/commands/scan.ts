@@ -18,8 +18,8 @@ import {
 } from './command.ts';
 
 /**
- * A cursor of the engine has 62 bits. Clients get the leading 53, because some keep it in a double,
- * such as node-redis 4. So a page begins a little early, and very rarely repeats a key, as Redis can.
+ * A cursor of the engine has 62 bits. Clients get the leading 53, because node-redis 4 keeps them in
+ * a double. So a page begins a little early, and very rarely repeats a key. Redis allows this, too.
  */
 const hiddenCursorBits = 9n;
 
