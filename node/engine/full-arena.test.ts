@@ -57,6 +57,31 @@ describe('a full arena', function () {
     expect(run(other, ['DEL', ...names])).to.match(/^:1\d\d\d\r\n$/);
   });
 
+  it('answers long reads while incomplete commands hold all memory that they can get', () => {
+    const harness = makeHarness(options);
+    const value = 'v'.repeat(300);
+    for (let index = 1; index <= 1000; index++) {
+      run(harness, ['XADD', '{t}stream', `${index}-0`, 'field', value]);
+      run(harness, ['RPUSH', '{t}list', value]);
+      run(harness, ['HSET', '{t}hash', `${index}`, value]);
+      run(harness, ['ZADD', '{t}sorted', `${index}`, `${index}${value}`]);
+    }
+    const reads = [
+      ['XRANGE', '{t}stream', '-', '+'],
+      ['LRANGE', '{t}list', '0', '-1'],
+      ['HGETALL', '{t}hash'],
+      ['ZRANGE', '{t}sorted', '0', '-1'],
+      ['ZUNION', '1', '{t}sorted'],
+      ['SORT_RO', '{t}list', 'ALPHA'],
+      ['DUMP', '{t}list'],
+    ];
+    const readAll = () => reads.map((read) => `${read[0]} ${run(harness, read).length}`);
+    const before = readAll();
+    fill(harness, 'k', 250_000);
+    while (harness.engine.allocateBuffer(20_000) !== 0);
+    expect(readAll()).to.deep.equal(before);
+  });
+
   it('accepts values of every size after others were deleted, without touching more memory', () => {
     const harness = makeHarness(options);
     const empty = harness.engine.memoryStatistics().touched;

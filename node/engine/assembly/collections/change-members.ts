@@ -1,8 +1,7 @@
 /** Changes of the member pages of a large sorted set. Each page changes only once, however many of its members are concerned. */
-import { KIND_BUFFERS, Thread } from '../arena-layout';
+import { Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
-import { mayPassBudget } from '../memory/runs';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { Target } from './collection-access';
 import { pageOfItem, selectPage } from './hash-pages';
 import { freeLeafBuffer, leafBuffer, OrderTree } from './order-tree';
@@ -27,7 +26,7 @@ export function changeMembers(
 ): bool {
   // Each word contains a page, and the number of a member in the list.
   const bytes = count << 4;
-  const words = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const words = makeBuffer(thread, bytes);
   if (words == 0) return false;
   for (let index: u32 = 0; index < count; index++) {
     const next = scoredAt(list, index);

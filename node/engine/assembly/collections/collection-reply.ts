@@ -4,11 +4,10 @@
  */
 import { CMD_BZMPOP, CMD_ZMPOP, STOP_LONG_VALUE, STOP_OUTPUT_FULL } from '../generated/constants';
 import { failOutOfMemory, PROCEED } from '../commands/command-access';
-import { KIND_BUFFERS, numberScratch, outputWindow, Thread } from '../arena-layout';
-import { mayPassBudget } from '../memory/runs';
+import { numberScratch, outputWindow, Thread } from '../arena-layout';
 import { writeDouble } from '../resp/double';
 import { isResp3, replyDouble, writeArrayHeader, writeBulk } from '../resp/write-reply';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { Target } from './collection-access';
 import { selectFirst, selectNext } from './hash-pages';
 import { itemEnd, scoreOfItem, textLength, textOf } from './page';
@@ -54,7 +53,7 @@ export function beginReply(thread: Thread, bytes: u64): i32 {
   if (thread.transaction != 0 || thread.out != outputWindow(thread)) return STOP_OUTPUT_FULL;
   if (bytes > <u64>i32.MAX_VALUE) return failOutOfMemory(thread);
   const length = <u32>bytes + REPLY_SLACK;
-  const buffer = makeBlob(thread, length, KIND_BUFFERS, mayPassBudget(length));
+  const buffer = makeBuffer(thread, length);
   if (buffer == 0) return failOutOfMemory(thread);
   thread.address = buffer;
   thread.out = buffer;

@@ -6,11 +6,10 @@
  * If the average page becomes too long, the next page in order splits. So a write changes at most a few pages.
  */
 import { BALANCED_BYTES_MAX, INLINE_VALUE_BYTES_MAX, COLLECTION_PAGE_BYTES } from '../generated/constants';
-import { joinScratch, KIND_BUFFERS, KIND_RECORDS, Thread } from '../arena-layout';
+import { joinScratch, KIND_RECORDS, Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBlob, makeBuffer } from '../twin/record';
 import { TYPE_HASH, TYPE_SET, typeOf } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
@@ -274,7 +273,7 @@ export function spreadElements(thread: Thread, collection: usize, from: usize, e
   const pages = pagesFor(<u32>(end - from), elements);
   // A list of the ends of all pages, counted from the start of the list, and a copy of the elements in the order of their pages.
   const bytes = pages * 4 + <u32>(end - from);
-  const ends = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const ends = makeBuffer(thread, bytes);
   if (ends == 0) return false;
   memory.fill(ends, 0, pages * 4);
   for (let at = from; at < end; ) {

@@ -4,12 +4,11 @@
  *
  * Memory: the header, `slots` words with the number of an entry (0: none), and the entries.
  */
-import { KIND_BUFFERS, otherScratch, SCRATCH_BYTES, textScratch, Thread } from '../arena-layout';
+import { otherScratch, SCRATCH_BYTES, textScratch, Thread } from '../arena-layout';
 import { argumentAt, argumentLength } from '../commands/names';
 import { equalBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { itemBytes, writeItem } from './page';
 
 @unmanaged
@@ -40,7 +39,7 @@ const ENTRY_BYTES: u32 = <u32>offsetof<ItemEntry>();
 
 /** Returns temporary memory: the given scratch memory if that is sufficient. Returns 0 if there is none. */
 function takeMemory(thread: Thread, bytes: u32, scratch: usize): usize {
-  return bytes <= SCRATCH_BYTES ? scratch : makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  return bytes <= SCRATCH_BYTES ? scratch : makeBuffer(thread, bytes);
 }
 
 function freeMemory(thread: Thread, memory: usize, scratch: usize): void {

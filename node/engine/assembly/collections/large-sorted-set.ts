@@ -12,11 +12,10 @@ import {
   MESSAGE_LONG_REMOVAL_LENGTH,
   REMOVED_MEMBERS_MAX,
 } from '../generated/constants';
-import { KIND_BUFFERS, Thread, treeMemory } from '../arena-layout';
+import { Thread, treeMemory } from '../arena-layout';
 import { fail, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { copyBytes } from '../memory/bytes';
-import { mayPassBudget } from '../memory/runs';
-import { dropBlob, expiryOrNone, makeBlob } from '../twin/record';
+import { dropBlob, expiryOrNone, makeBuffer } from '../twin/record';
 import { TYPE_HASH } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
@@ -111,7 +110,7 @@ export function removeArguments(thread: Thread, target: Target): i32 {
   if (items == 0) return failOutOfMemory(thread);
   const table = tableOfArguments(thread, items, 2, 1);
   const room = (thread.argc - 2) * SCORED_BYTES * 2;
-  const list = changetype<usize>(table) == 0 ? 0 : makeBlob(thread, room, KIND_BUFFERS, mayPassBudget(room));
+  const list = changetype<usize>(table) == 0 ? 0 : makeBuffer(thread, room);
   let count: u32 = 0;
   let isStored: bool = list != 0 && findEntries(thread, table, members, WIDTH);
   if (isStored) {
@@ -161,7 +160,7 @@ export function removeRanks(thread: Thread, target: Target, first: u32, count: u
     // The pages become garbage when the head is removed.
     tree.count = 0;
   } else {
-    const list = makeBlob(thread, count * SCORED_BYTES, KIND_BUFFERS, mayPassBudget(count * SCORED_BYTES));
+    const list = makeBuffer(thread, count * SCORED_BYTES);
     if (list == 0) return failOutOfMemory(thread);
     let at = seekRank(tree, first);
     for (let index: u32 = 0; index < count; index++) {
@@ -261,7 +260,7 @@ function copyRanksTo(tree: OrderTree, first: u32, count: u32, to: usize): usize 
 export function copyRanks(thread: Thread, target: Target, first: u32, count: u32): usize {
   const tree = treeOf(target, WIDTH);
   const bytes = bytesOfRanks(tree, first, count);
-  const buffer = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const buffer = makeBuffer(thread, bytes);
   if (buffer != 0) copyRanksTo(tree, first, count, buffer);
   thread.length = bytes;
   return buffer;

@@ -9,9 +9,8 @@
  * until the next write.
  */
 import { TREE_LEAF_BYTES_MAX, TREE_NODE_BYTES_MAX } from '../generated/constants';
-import { KIND_BUFFERS, Thread, TREE_MEMORY_BYTES, treeMemory } from '../arena-layout';
-import { mayPassBudget } from '../memory/runs';
-import { dropBlob, makeBlob } from '../twin/record';
+import { Thread, TREE_MEMORY_BYTES, treeMemory } from '../arena-layout';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { Target, targetOf } from './collection-access';
 import { Collection, collectionAt, pageAt, pageLength, touchLines } from './page-records';
 
@@ -131,7 +130,7 @@ export function bufferAt(tree: OrderTree, level: u32): usize {
  * `freeLeafBuffer`.
  */
 export function leafBuffer(thread: Thread, tree: OrderTree, bytes: u32): usize {
-  return bytes <= LEAF_BUFFER_BYTES ? bufferAt(tree, 0) : makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  return bytes <= LEAF_BUFFER_BYTES ? bufferAt(tree, 0) : makeBuffer(thread, bytes);
 }
 export function freeLeafBuffer(thread: Thread, tree: OrderTree, buffer: usize): void {
   if (buffer != bufferAt(tree, 0)) dropBlob(thread, buffer);

@@ -15,15 +15,14 @@ import {
   STOP_LONG_VALUE,
   STOP_OUTPUT_FULL,
 } from '../generated/constants';
-import { KIND_BUFFERS, numberScratch, outputWindow, Thread } from '../arena-layout';
+import { numberScratch, outputWindow, Thread } from '../arena-layout';
 import { fail, failOutOfMemory, parkRead, PROCEED } from '../commands/command-access';
 import { mayAnswer } from '../gate';
 import { copyBytes } from '../memory/bytes';
-import { mayPassBudget } from '../memory/runs';
 import { connectionOf } from '../resp/parse';
 import { addPiece, dropPieces, endPieces, makeList, Pieces, pieceAt } from '../resp/pieces';
 import { writeBulk, writeBulkHeader } from '../resp/write-reply';
-import { dropBlob, holdBlob, makeBlob } from '../twin/record';
+import { dropBlob, holdBlob, makeBuffer } from '../twin/record';
 import { Shard } from '../twin/shard';
 import { Target } from './collection-access';
 import { replyArrayHeader, replyMapHeader, replySetHeader } from './collection-reply';
@@ -62,7 +61,7 @@ export function replyInPieces(thread: Thread, target: Target): i32 {
     if (isWhole && bytes > INLINE_VALUE_BYTES_MAX) {
       holdBlob(blob);
     } else {
-      blob = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+      blob = makeBuffer(thread, bytes);
       if (blob == 0) {
         dropPieces(thread, connectionOf(thread));
         return failOutOfMemory(thread);

@@ -17,15 +17,14 @@ import {
   WORD_WITHVALUES,
   WORD_WITHVALUES_END,
 } from '../generated/constants';
-import { KIND_BUFFERS, Thread } from '../arena-layout';
+import { Thread } from '../arena-layout';
 import { fail, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { failNotAnInteger } from '../commands/increments';
 import { argumentAt, argumentLength, isLongOption } from '../commands/names';
 import { nextRandom } from '../eviction/access-bits';
-import { mayPassBudget } from '../memory/runs';
 import { isInteger, parsedInteger } from '../resp/numbers';
 import { isResp3, replyNull } from '../resp/write-reply';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { TYPE_HASH, TYPE_SORTED_SET } from '../twin/record-type';
 import { beginCollectionRead, canList, elementsOf, endCollectionRead, Target, targetOf } from './collection-access';
 import { beginReply, replyArrayHeader, replyBytesOfAll, replyBytesOfItem, replyItem, replyMember } from './collection-reply';
@@ -181,7 +180,7 @@ function replyRepeated(thread: Thread, target: Target, width: u32, wanted: u64, 
   const gone = isListed ? countGone(thread, target) : 0;
   const count = isListed ? elementsOf(target, width) - gone : 0;
   const bytes = (count + <u32>wanted) * <u32>sizeof<usize>();
-  const list = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const list = makeBuffer(thread, bytes);
   if (list == 0) return failOutOfMemory(thread);
   let entry = list;
   selectFirst(target);

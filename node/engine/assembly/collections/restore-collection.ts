@@ -10,17 +10,16 @@ import {
   MESSAGE_BAD_DATA_LENGTH,
   PAYLOAD_OVERHEAD_BYTES,
 } from '../generated/constants';
-import { KIND_BUFFERS, numberScratch, Thread } from '../arena-layout';
+import { numberScratch, Thread } from '../arena-layout';
 import { countValueWork, fail, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { LISTPACK_END, LISTPACK_HEADER_BYTES, skipTail } from '../commands/listpack';
 import { findString, readLength } from '../commands/rdb-strings';
 import { copyBytes } from '../memory/bytes';
-import { mayPassBudget } from '../memory/runs';
 import { parseDouble } from '../resp/double';
 import { isStreamInPayload, readStream, storeRestoredStream } from '../streams/restore-stream';
 import { failLongStream } from '../streams/store-stream';
 import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM } from '../twin/record-type';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import {
   buildPage,
   failLongCollection,
@@ -131,7 +130,7 @@ export function restoreCollection(thread: Thread, payload: usize, end: usize, ex
 /** Does this with temporary memory for `room` bytes. Returns NEEDS_ROOM if the collection needs more. */
 function restoreWithin(thread: Thread, payload: usize, end: usize, expiryMs: i64, room: u32): i32 {
   const bytes = room + 16;
-  const page = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const page = makeBuffer(thread, bytes);
   if (page == 0) return failOutOfMemory(thread);
   const writer = changetype<Writer>(changetype<usize>(secondTargetOf(thread)));
   writer.at = page;
@@ -249,7 +248,7 @@ function readScore(writer: Writer, at: usize, end: usize): usize {
 /** Orders the members in a page, and stores them. A listpack can contain scores as texts. */
 function restoreScored(thread: Thread, target: Target, from: usize, end: usize, elements: u32, expiryMs: i64): i32 {
   const bytes = elements * SCORED_BYTES * 2;
-  const list = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const list = makeBuffer(thread, bytes);
   if (list == 0) return failOutOfMemory(thread);
   let areNumbers = true;
   let at = from;

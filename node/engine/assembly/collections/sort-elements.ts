@@ -11,12 +11,11 @@ import {
   SORTED_ELEMENTS_MAX,
   SORTED_LOOKUPS_MAX,
 } from '../generated/constants';
-import { KIND_BUFFERS, numberScratch, Thread } from '../arena-layout';
+import { numberScratch, Thread } from '../arena-layout';
 import { fail, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { copyBytes } from '../memory/bytes';
-import { mayPassBudget } from '../memory/runs';
 import { doubleOf, LongDouble, parseLongDouble, WORK_BYTES } from '../resp/long-double';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { TYPE_SET } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
@@ -81,7 +80,7 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
   const textBytes = needsTexts ? bytesOfTexts(thread, shard, side, target, width) : 0;
   if (textBytes > SORTED_BYTES_MAX) return failLongSort(thread);
   const bytes = WORK_BYTES + count * (ENTRY_BYTES + 8) + <u32>textBytes + 64;
-  const entries = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const entries = makeBuffer(thread, bytes);
   if (entries == 0) return failOutOfMemory(thread);
   sorter.entries = entries;
   sorter.list = entries + count * ENTRY_BYTES;

@@ -29,7 +29,7 @@ import {
   WORD_WITHSCORES,
   WORD_WITHSCORES_END,
 } from '../generated/constants';
-import { KIND_BUFFERS, numberScratch, Thread } from '../arena-layout';
+import { numberScratch, Thread } from '../arena-layout';
 import { isIntegerArgument, numberAt } from '../commands/bits';
 import {
   cellOfArgument,
@@ -53,11 +53,10 @@ import { failNotAnInteger } from '../commands/increments';
 import { argumentAt, argumentLength, isLongOption, optionAt } from '../commands/names';
 import { mayAnswer } from '../gate';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
 import { parseDouble } from '../resp/double';
 import { isResp3, replyCommandName, replyInteger, replyText } from '../resp/write-reply';
 import { shardOfCell } from '../twin/cell';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { TYPE_SET, TYPE_SORTED_SET, typeOf } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
@@ -205,7 +204,7 @@ function combine(thread: Thread): i32 {
   const spare = operation.sources + keys * SCORED_BYTES;
   const sources = orderScored(thread, operation.sources, spare, keys);
   const bytes = <u32>total * SCORED_BYTES * 2 + 16;
-  const memory = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const memory = makeBuffer(thread, bytes);
   const table = memory == 0 ? changetype<ItemTable>(<usize>0) : makeTable(thread, <u32>total);
   if (changetype<usize>(table) == 0) {
     if (memory != 0) dropBlob(thread, memory);

@@ -6,7 +6,6 @@
 import {
   collectionMemory,
   header,
-  KIND_BUFFERS,
   otherScratch,
   RUN_COMMANDS,
   runEntries,
@@ -15,9 +14,8 @@ import {
 } from '../arena-layout';
 import { hashKey } from '../memory/hash';
 import { INTERNAL_LENGTH } from '../memory/key-length';
-import { mayPassBudget } from '../memory/runs';
 import { guessSlot, homeControl, recordIn, tableAt } from '../twin/hash-table';
-import { makeBlob } from '../twin/record';
+import { makeBuffer } from '../twin/record';
 import { Side, tableOf } from '../twin/table-directory';
 import { Target } from './collection-access';
 import { pageOfItem } from './hash-pages';
@@ -39,7 +37,7 @@ const RADIX_FROM: u32 = 256;
 export function listPages(thread: Thread, target: Target, table: ItemTable): usize {
   const count = table.count;
   const bytes = count * 16 + 8;
-  const blob = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const blob = makeBuffer(thread, bytes);
   if (blob == 0) return 0;
   const list = blob + 8;
   for (let number: u32 = 1; number <= count; number++) {

@@ -12,14 +12,13 @@ import {
   WORD_OR,
   WORD_XOR,
 } from '../generated/constants';
-import { header, KIND_BUFFERS, otherScratch, textScratch, Thread } from '../arena-layout';
+import { header, otherScratch, textScratch, Thread } from '../arena-layout';
 import { AND, combineBits, invertBits, OR, XOR } from '../memory/bits';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
 import { replyInteger } from '../resp/write-reply';
 import { Cell, shardOfCell } from '../twin/cell';
-import { dropBlob, makeBlob, valueBytes, valueLength } from '../twin/record';
+import { dropBlob, makeBuffer, valueBytes, valueLength } from '../twin/record';
 import { Shard } from '../twin/shard';
 import { buildValue, putBuilt } from './changed-value';
 import {
@@ -69,7 +68,7 @@ export function bitOperation(thread: Thread): i32 {
   if (started != PROCEED) return started;
 
   const bytes = thread.argc << 2;
-  const records = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const records = makeBuffer(thread, bytes);
   if (records == 0) return failOutOfMemory(thread);
   const done = operateOn(thread, shard, cell, operation, records);
   dropBlob(thread, records);

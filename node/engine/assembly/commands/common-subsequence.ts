@@ -25,15 +25,14 @@ import {
   WORD_WITHMATCHLEN,
   WORD_WITHMATCHLEN_END,
 } from '../generated/constants';
-import { joinScratch, KIND_BUFFERS, otherScratch, outputWindow, textScratch, Thread } from '../arena-layout';
+import { joinScratch, otherScratch, outputWindow, textScratch, Thread } from '../arena-layout';
 import { countReads } from '../engine-counters';
 import { mayAnswer } from '../gate';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
 import { isInteger, parsedInteger } from '../resp/numbers';
 import { isResp3, replyInteger, writeArrayHeader, writeBulk } from '../resp/write-reply';
 import { shardOfCell } from '../twin/cell';
-import { dropBlob, makeBlob, valueBytes, valueLength } from '../twin/record';
+import { dropBlob, makeBuffer, valueBytes, valueLength } from '../twin/record';
 import {
   cellOfArgument,
   fail,
@@ -144,7 +143,7 @@ function compareValues(thread: Thread, self: Comparison): i32 {
   self.rowBytes = self.options & LENGTH ? 0 : row;
   // One row more, for the state before the first byte.
   const bytes = <u32>(row + self.rowBytes * self.aLength) + 8;
-  self.rows = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  self.rows = makeBuffer(thread, bytes);
   if (self.rows == 0) return failOutOfMemory(thread);
   memory.fill(self.rows, 255, row);
   for (let index: u32 = 0; index < self.aLength; index++) fillRow(self, index);

@@ -25,7 +25,7 @@ import {
   WORD_IDLETIME,
   WORD_REPLACE,
 } from '../generated/constants';
-import { header, KIND_BUFFERS, textScratch, Thread } from '../arena-layout';
+import { header, textScratch, Thread } from '../arena-layout';
 import { canList, failLongList, openTarget, targetOf } from '../collections/collection-access';
 import { collectionBytesMax, writeCollection } from '../collections/dump-collection';
 import { isAllGone } from '../collections/field-expiry';
@@ -36,11 +36,10 @@ import { countMiss } from '../engine-counters';
 import { mayAnswer } from '../gate';
 import { crc64 } from '../memory/crc64';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
 import { isInteger, parsedInteger } from '../resp/numbers';
 import { replyNull, replyOk, writeBulkHeader } from '../resp/write-reply';
 import { shardOfCell } from '../twin/cell';
-import { dropBlob, isExpired, makeBlob, valueBytes, valueLength } from '../twin/record';
+import { dropBlob, isExpired, makeBuffer, valueBytes, valueLength } from '../twin/record';
 import { isCollection, TYPE_STRING, typeOf } from '../twin/record-type';
 import {
   cellOfArgument,
@@ -115,7 +114,7 @@ export function dump(thread: Thread): i32 {
     thread.out = start;
     return parkRead(thread, shard);
   }
-  const blob = makeBlob(thread, room, KIND_BUFFERS, mayPassBudget(room));
+  const blob = makeBuffer(thread, room);
   if (blob == 0) return failOutOfMemory(thread);
   const total = writePayload(thread, blob, record);
   if (total != 0 && mayAnswer(thread, shard)) return replyPinned(thread, blob, total);

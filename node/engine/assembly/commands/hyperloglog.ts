@@ -35,7 +35,7 @@ import {
 } from '../hyperloglog/sketch';
 import { allocate, free } from '../memory/allocator';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
+import { mayUseReserve } from '../memory/runs';
 import { replyInteger, replyOk } from '../resp/write-reply';
 import { countReads } from '../engine-counters';
 import { expiryOrNone, valueBytes, valueLength } from '../twin/record';
@@ -81,7 +81,7 @@ function failWith(thread: Thread, reason: i32): i32 {
 
 /** Returns memory for unpacked registers, which are all 0. Returns 0 if there is no memory. */
 function makeRegisters(thread: Thread): usize {
-  const registers = allocate(thread, UNPACKED_BYTES, KIND_BUFFERS, mayPassBudget(UNPACKED_BYTES));
+  const registers = allocate(thread, UNPACKED_BYTES, KIND_BUFFERS, mayUseReserve(UNPACKED_BYTES));
   if (registers != 0) memory.fill(registers, 0, REGISTERS);
   return registers;
 }

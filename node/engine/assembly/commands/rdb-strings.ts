@@ -1,8 +1,7 @@
 /** Strings in the format of RDB files, which the payloads of DUMP and RESTORE contain. */
-import { header, joinScratch, KIND_BUFFERS, Thread } from '../arena-layout';
-import { mayPassBudget } from '../memory/runs';
+import { header, joinScratch, Thread } from '../arena-layout';
 import { isInteger, parsedInteger, writeInteger } from '../resp/numbers';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { countValueWork } from './command-access';
 import { unpackLzf } from './lzf';
 
@@ -91,7 +90,7 @@ function findCompressed(thread: Thread, at: usize, end: usize): usize {
   const start = second == 0 ? 0 : readLength(thread, second, end);
   const length = thread.length;
   if (start == 0 || packed > <u32>(end - start) || length > header().valueBytesMax) return 0;
-  const blob = makeBlob(thread, length, KIND_BUFFERS, mayPassBudget(length));
+  const blob = makeBuffer(thread, length);
   if (blob == 0) return 0;
   // The text can be 88 times as long as the payload.
   countValueWork(thread, length);

@@ -1,11 +1,10 @@
 /** The state of a search for places: its area, and the members that it has found. */
 import { PLACES_FOUND_MAX } from '../generated/constants';
-import { exchangeWindow, joinScratch, KIND_BUFFERS, numberScratch, Thread } from '../arena-layout';
+import { exchangeWindow, joinScratch, numberScratch, Thread } from '../arena-layout';
 import { itemEnd } from '../collections/page';
 import { orderScored, SCORED_BYTES, scoredAt } from '../collections/scored-elements';
 import { copyBytes } from '../memory/bytes';
-import { mayPassBudget } from '../memory/runs';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { distanceBetween, latitudeDistance, RADIANS } from './distance';
 import { latitudeOfScore, longitudeOfScore } from './geohash';
 
@@ -92,7 +91,7 @@ export function endSearch(thread: Thread, search: Search): void {
 
 function growList(thread: Thread, search: Search, room: u32): bool {
   const bytes = room * SCORED_BYTES * 2;
-  const list = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const list = makeBuffer(thread, bytes);
   if (list == 0) return false;
   copyBytes(list, search.list, search.found * SCORED_BYTES);
   endSearch(thread, search);

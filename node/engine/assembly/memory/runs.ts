@@ -165,19 +165,27 @@ export function hasRoom(bytes: u32): bool {
 }
 
 /**
- * Whether a temporary allocation can exceed the budget by this number of bytes. Half of the reserve
- * is kept free for removals and replays, which are never refused. The heap must also have room
- * without growing.
+ * Whether a record, or the input of a client, can exceed the budget by this number of bytes. Half of the
+ * reserve is kept free. The heap must also have room without growing.
  */
 export function mayPassBudget(bytes: u32): bool {
   const units = bytes >> UNIT_BITS;
-  return longestRun() > units && isSpare(units);
+  return longestRun() > units && isSpare(units, 2);
 }
 
-function isSpare(units: u32): bool {
+/**
+ * The same for a buffer that a command needs for its work or its reply. It can take one more quarter of the
+ * reserve, so that reads work while clients hold all other memory. The last quarter is for removals and replays.
+ */
+export function mayUseReserve(bytes: u32): bool {
+  const units = bytes >> UNIT_BITS;
+  return longestRun() > units && isSpare(units, 1);
+}
+
+function isSpare(units: u32, keptQuarters: u32): bool {
   const arena = header();
   const heapUnits = <u32>((arena.top - arena.heapStart) >> UNIT_BITS);
-  const kept = (heapUnits - min(arena.budgetUnits, heapUnits)) >> 1;
+  const kept = (heapUnits - min(arena.budgetUnits, heapUnits)) * keptQuarters / 4;
   return arena.usedUnits + units + kept <= heapUnits;
 }
 
@@ -231,7 +239,7 @@ export function allocateRun(units: u32, level: i32, atEnd: bool): usize {
     evictionState().refusedUnits = max(evictionState().refusedUnits, units);
     return 0;
   }
-  if (level == COPY && !isSpare(units)) return 0;
+  if (level == COPY && !isSpare(units, 2)) return 0;
   let run = findRun(units, atEnd);
   if (run == 0) {
     // There is enough free memory, but not in one piece. Compaction will join it.

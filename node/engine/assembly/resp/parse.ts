@@ -33,7 +33,7 @@ import {
 import { ARGUMENT_BYTES, header, INLINE_ARGUMENTS, inlineArguments, KIND_BUFFERS, numberScratch, Thread } from '../arena-layout';
 import { setArgument } from '../commands/names';
 import { allocate, free } from '../memory/allocator';
-import { mayPassBudget } from '../memory/runs';
+import { mayUseReserve } from '../memory/runs';
 import { splitLine } from './inline';
 import { isInteger, parsedInteger } from './numbers';
 import { replyText } from './write-reply';
@@ -319,7 +319,7 @@ export function growArguments(thread: Thread, count: u32): bool {
   if (count <= thread.argvCapacity) return true;
   dropArguments(thread);
   const bytes = count * <u32>ARGUMENT_BYTES;
-  const argv = allocate(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const argv = allocate(thread, bytes, KIND_BUFFERS, mayUseReserve(bytes));
   if (argv == 0) return false;
   thread.argv = argv;
   thread.argvCapacity = count;

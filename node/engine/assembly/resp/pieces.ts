@@ -18,7 +18,7 @@ import { allocate, free } from '../memory/allocator';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
 import { toAddress, toReference } from '../memory/references';
-import { mayPassBudget } from '../memory/runs';
+import { mayUseReserve } from '../memory/runs';
 import {
   blobOf,
   dropBlob,
@@ -27,7 +27,7 @@ import {
   formOf,
   freeRecord,
   holdBlob,
-  makeBlob,
+  makeBuffer,
   valueBytes,
   valueLength,
 } from '../twin/record';
@@ -68,7 +68,7 @@ export function pieceAt(pieces: Pieces, index: u32): usize {
 /** Makes the list for the reply to the current command, with room for `capacity` pieces. Returns 0 without memory. */
 export function makeList(thread: Thread, capacity: u32): Pieces {
   const bytes = HEADER_BYTES + (capacity << 3);
-  const pieces = changetype<Pieces>(allocate(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes)));
+  const pieces = changetype<Pieces>(allocate(thread, bytes, KIND_BUFFERS, mayUseReserve(bytes)));
   if (changetype<usize>(pieces) == 0) return pieces;
   memory.fill(changetype<usize>(pieces), 0, HEADER_BYTES);
   pieces.command = thread.command;
@@ -108,7 +108,7 @@ export function makePieces(thread: Thread, shard: Shard, side: Side): bool {
       blob = blobOf(record);
       holdBlob(blob);
     } else if (formOf(record) == FORM_PACKED) {
-      const copy = copyPacked(thread, 0, 0, record, -1, mayPassBudget(bytes));
+      const copy = copyPacked(thread, 0, 0, record, -1, mayUseReserve(bytes));
       if (copy == 0) {
         dropPieces(thread, connectionOf(thread));
         return false;
@@ -116,7 +116,7 @@ export function makePieces(thread: Thread, shard: Shard, side: Side): bool {
       addPiece(pieces, copy, PACKED);
       continue;
     } else {
-      blob = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+      blob = makeBuffer(thread, bytes);
       if (blob == 0) {
         dropPieces(thread, connectionOf(thread));
         return false;

@@ -19,7 +19,7 @@ import {
   STOP_OUTPUT_FULL,
   STOP_PARK,
 } from '../generated/constants';
-import { header, KIND_BUFFERS, Thread, threadAt } from '../arena-layout';
+import { header, Thread, threadAt } from '../arena-layout';
 import { PROCEED, REPLIED, startRead, startWrite } from '../commands/command-access';
 import {
   addDatabase,
@@ -39,7 +39,6 @@ import { leadershipOf } from '../control';
 import { runScript } from '../env';
 import { slotOf } from '../memory/hash';
 import { slotOfDatabase } from '../memory/key-length';
-import { mayPassBudget } from '../memory/runs';
 import { countStatistics } from '../resp/execute';
 import { connectionOf, growArguments } from '../resp/parse';
 import { listKeys, listsKeys, slotOfPattern } from '../transactions/list-keys';
@@ -48,7 +47,7 @@ import { transactionOf } from '../transactions/transaction';
 import { cellOfSlot, shardOfCell } from '../twin/cell';
 import { holdsMutex } from '../twin/lock';
 import { writtenBytes } from '../twin/effects';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { Shard, visibleSide } from '../twin/shard';
 import { hiddenSide, rollbackEntries } from '../twin/twin';
 
@@ -319,7 +318,7 @@ export function setScriptProtocol(id: u32, version: u32): void {
 /** Lets the next commands reply into a longer buffer. Returns false if there is no memory. */
 export function openReplyBuffer(id: u32, bytes: u32): bool {
   const thread = threadAt(id);
-  const buffer = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const buffer = makeBuffer(thread, bytes);
   if (buffer == 0) return false;
   thread.scriptBuffer = buffer;
   thread.scriptOutLimit = thread.outLimit;
@@ -341,7 +340,7 @@ export function closeReplyBuffer(id: u32): void {
  */
 export function makeLongReply(id: u32, bytes: u32): f64 {
   const thread = threadAt(id);
-  const buffer = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+  const buffer = makeBuffer(thread, bytes);
   thread.address = buffer;
   thread.offset = 0;
   // The line break at the end of a long value is appended later.

@@ -46,8 +46,7 @@ import {
   startWrite,
 } from '../commands/command-access';
 import { leadershipOf } from '../control';
-import { header, KIND_BUFFERS, Thread } from '../arena-layout';
-import { mayPassBudget } from '../memory/runs';
+import { header, Thread } from '../arena-layout';
 import { executeQueued, setCommitted } from '../resp/execute';
 import { connectionOf, parseCommand, PARSED } from '../resp/parse';
 import { REPLY_ROOM } from '../resp/command-runs';
@@ -55,7 +54,7 @@ import { replyNullArray, replyText, writeArrayHeader } from '../resp/write-reply
 import { cellOfSlot, shardOfCell, sideOf } from '../twin/cell';
 import { writtenBytes } from '../twin/effects';
 import { holdsMutex } from '../twin/lock';
-import { dropBlob, makeBlob } from '../twin/record';
+import { dropBlob, makeBuffer } from '../twin/record';
 import { Shard, visibleSide } from '../twin/shard';
 import { hiddenSide, rollbackEntries } from '../twin/twin';
 import { endTransaction, isQueueing, NO_SLOT, Transaction, transactionOf } from './transaction';
@@ -149,7 +148,7 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   while (result == STOP_OUTPUT_FULL && bytes < TRANSACTION_REPLY_BYTES_MAX) {
     if (buffer != 0) dropBlob(thread, buffer);
     bytes = bytes == 0 ? LONG_REPLY_BYTES : TRANSACTION_REPLY_BYTES_MAX;
-    buffer = makeBlob(thread, bytes, KIND_BUFFERS, mayPassBudget(bytes));
+    buffer = makeBuffer(thread, bytes);
     thread.out = buffer;
     thread.outLimit = buffer + bytes - OUTPUT_SLACK_BYTES;
     result = buffer == 0 ? OUT_OF_MEMORY : runOrUndo(thread, transaction, shard);

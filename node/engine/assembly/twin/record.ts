@@ -29,7 +29,7 @@ import { CLASSED_MAX, grossBytes } from '../memory/classes';
 import { hashKey } from '../memory/hash';
 import { hasDatabase, keyBytesOf } from '../memory/key-length';
 import { toAddress, toReference } from '../memory/references';
-import { markMovable } from '../memory/runs';
+import { markMovable, mayUseReserve } from '../memory/runs';
 import { writeInteger } from '../resp/numbers';
 import { cellOfKey, idOfCell } from './cell';
 import { copyPacked, forgetPacked, packedFieldBytes, packedLength, unpackValue } from './packed';
@@ -194,6 +194,11 @@ export function makeBlob(thread: Thread, length: u32, kind: i32, must: bool = fa
   store<u32>(blob - 4, length | (kind == KIND_BUFFERS ? 0x80000000 : 0));
   if (before == RUN_HEADER_BYTES) noteElements(blob, 0);
   return blob;
+}
+
+/** Makes a blob for the work or the reply of a command, even if the budget is used up. Returns 0 if there is no memory. */
+export function makeBuffer(thread: Thread, length: u32): usize {
+  return makeBlob(thread, length, KIND_BUFFERS, mayUseReserve(length));
 }
 
 /** The header of a blob in its own run has room for the number of elements of a collection (0: unknown). */
