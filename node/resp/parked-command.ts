@@ -33,6 +33,8 @@ export class ParkedCommand implements Parked {
   #shard = 0;
   /** Since when the command waits, monotonic milliseconds; 0: no command waits. */
   #sinceMs = 0;
+  /** When a command last got more time, because its shard was only slow. */
+  #renewedMs = 0;
 
   constructor(context: ConnectionContext, owner: ParkedOwner) {
     this.#context = context;
@@ -45,13 +47,12 @@ export class ParkedCommand implements Parked {
       this.#sinceMs = clock.monotonicMs();
     }
     this.#shard = shard;
-    const promiseMs = settings().promiseMilliseconds;
+    this.#reason = reason;
     const patienceMs =
       reason === ParkReason.Memory
         ? serverLimits.roomPatienceMs
-        : promiseMs * patiencePromises(engine.serving(shard));
-    this.parkedUntilMs = this.#sinceMs + patienceMs;
-    this.#reason = reason;
+        : settings().promiseMilliseconds * patiencePromises(engine.serving(shard));
+    this.parkedUntilMs = Math.max(this.#sinceMs, this.#renewedMs) + patienceMs;
     const isNotified = reason === ParkReason.Frozen && this.#context.endsBatches;
     if (!parking.park(this, shard, isNotified)) {
       statistics.add('overloads', 1);
@@ -70,8 +71,17 @@ export class ParkedCommand implements Parked {
   }
 
   giveUp(): void {
-    const { engine, totals } = this.#context;
-    const error = storageError(totals, engine.serving(this.#shard));
-    this.#owner.refuseParked(error ?? parkErrors[this.#reason]);
+    const { clock, engine, totals } = this.#context;
+    const serving = engine.serving(this.#shard);
+    const nowMs = clock.monotonicMs();
+    // Replicas with slow disks still answer. The writes of the batch wait for them, and so do the next ones.
+    const isWorking = serving.role === 'leader' && serving.writable && serving.readUntilMs > nowMs;
+    const hasTime = nowMs - this.#sinceMs < serverLimits.slowBatchPatienceMs;
+    if (this.#reason === ParkReason.Frozen && isWorking && hasTime) {
+      this.#renewedMs = nowMs;
+      this.#owner.retryParked();
+      return;
+    }
+    this.#owner.refuseParked(storageError(totals, serving) ?? parkErrors[this.#reason]);
   }
 }

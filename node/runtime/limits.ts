@@ -310,6 +310,11 @@ export const serverLimits = {
    */
   shortagePatiencePromises: 3,
   /**
+   * The same in milliseconds for writes behind a slow batch, while the leader has its promises. It covers the
+   * time until a slow disk counts as broken. Longer: clients time out first.
+   */
+  slowBatchPatienceMs: 8_000,
+  /**
    * Connections of one thread that wait for shards. Further commands get the error BUSY at once.
    */
   parkedMax: 4096,
