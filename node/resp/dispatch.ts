@@ -78,6 +78,7 @@ export class Dispatcher {
     const startedMs = clock.monotonicMs();
     return done.then(() => {
       this.#count(row, reply);
+      if (command.mostlyWaits === true) return;
       slowLog.add(given, connection.client, clock.monotonicMs() - startedMs);
     });
   }

@@ -42,12 +42,21 @@ export async function askOtherNodes(
   call: NodeCall,
   words: readonly (string | Uint8Array)[],
 ): Promise<Uint8Array[]> {
-  const nodes = call.router.otherNodes();
+  return [...(await askOtherNodesByName(call, words)).values()];
+}
+
+/** Does the same, and returns the replies by the names of their nodes. */
+export async function askOtherNodesByName(
+  call: NodeCall,
+  words: readonly (string | Uint8Array)[],
+): Promise<ReadonlyMap<string, Uint8Array>> {
   const command = encodeCommand(words);
   const replies = await Promise.all(
-    nodes.map((node) => sendCommand(call, command, { firstSlot: 0, lastSlot: 0, node })),
+    call.router.otherNodes().map(async (node) => {
+      return [node, await sendCommand(call, command, { firstSlot: 0, lastSlot: 0, node })] as const;
+    }),
   );
-  return replies.filter(({ length }) => length > 0);
+  return new Map(replies.filter(([, { length }]) => length > 0));
 }
 
 function sendCommand(

@@ -6,6 +6,7 @@ import type { Reply } from '../resp-reply.ts';
 import { describeNode, epochOf, ledRanges, nodesWithSlots, slotsLed } from './cluster-layout.ts';
 import { type Call, container, parseInteger, type Subcommand, shownText } from './command.ts';
 import { externalTopology } from './external-topology.ts';
+import { busyShard } from './shard-patience.ts';
 import { keysInSlot } from './slot-keys.ts';
 
 const notAnInteger = 'ERR value is not an integer or out of range';
@@ -224,11 +225,12 @@ const countKeysInSlot: Subcommand = {
     if (slot !== undefined) {
       let count = 0;
       const { database } = call.connection.client;
-      await keysInSlot(call.services, { slot, database }, () => {
+      const isRead = await keysInSlot(call.services, { slot, database }, () => {
         count++;
         return true;
       });
-      call.reply.integer(count);
+      if (isRead) call.reply.integer(count);
+      else call.reply.error(busyShard);
     }
   },
 };
@@ -254,14 +256,15 @@ const getKeysInSlot: Subcommand = {
     const keys: Uint8Array[] = [];
     let bytes = 0;
     const { database } = call.connection.client;
-    await keysInSlot(call.services, { slot, database }, (key) => {
+    const isRead = await keysInSlot(call.services, { slot, database }, (key) => {
       if (keys.length < countMax) {
         keys.push(key);
         bytes += key.length;
       }
       return keys.length < countMax && bytes < serverLimits.scanBytesMax;
     });
-    call.reply.bulks(keys);
+    if (isRead) call.reply.bulks(keys);
+    else call.reply.error(busyShard);
   },
 };
 

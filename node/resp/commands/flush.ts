@@ -6,8 +6,7 @@ import {
   type ServerCommand,
   word,
 } from './command.ts';
-import { busyShard } from './keys.ts';
-import { ShardPatience } from './shard-patience.ts';
+import { busyShard, ShardPatience } from './shard-patience.ts';
 
 /**
  * FLUSHALL and FLUSHDB. Other commands run in between: they can see a part of the keys, and keys that

@@ -31,6 +31,7 @@ import { slowlog } from './slowlog.ts';
 import { groupContainer, infoContainer } from './stream-containers.ts';
 import { subscribeCommands } from './subscribe.ts';
 import { wait } from './wait.ts';
+import { whenLeading } from './when-leading.ts';
 
 export const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(
   [
@@ -42,15 +43,15 @@ export const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(
     cluster,
     commandTable,
     config,
-    databaseSize,
+    whenLeading(databaseSize),
     debug,
     flushAll,
-    flushDatabase,
+    whenLeading(flushDatabase),
     move,
     swapDatabases,
     hello,
     info,
-    keys,
+    whenLeading(keys),
     lastSave,
     latency,
     memory,
@@ -63,11 +64,11 @@ export const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(
     readOnly,
     readWrite,
     reset,
-    randomKey,
+    whenLeading(randomKey),
     rewriteLog,
     role,
     save,
-    scan,
+    whenLeading(scan),
     script,
     select,
     sentinel,

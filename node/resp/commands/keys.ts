@@ -3,7 +3,7 @@ import { serverLimits } from '../../runtime/limits.ts';
 import { matchingEntries } from '../../runtime/scan-match.ts';
 import { Reply } from '../resp-reply.ts';
 import { type Call, coveredShards, coverSplits, type ServerCommand } from './command.ts';
-import { ShardPatience } from './shard-patience.ts';
+import { busyShard, ShardPatience } from './shard-patience.ts';
 
 /**
  * KEYS: all keys of the shards that this node leads. Other commands run in between, so keys that are
@@ -49,8 +49,6 @@ async function listShards(
   return { count, found };
 }
 
-export const busyShard = 'TRYAGAIN A shard of this node is busy, try again later';
-
 interface Listing {
   readonly shard: number;
   readonly match: Glob | undefined;
@@ -76,7 +74,7 @@ async function listShard(
   let cursor = 0n;
   for (;;) {
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
-    if (part.status === 'not-leader') return count;
+    if (part.status === 'not-leader') return options.database === 0 ? count : undefined;
     if (part.status === 'park') {
       if (!(await patience.wait())) return undefined;
       continue;

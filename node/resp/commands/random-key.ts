@@ -1,10 +1,10 @@
 import { slotOfDatabase } from '../../engine/database-functions.ts';
+import { engineLimits } from '../../engine/limits.ts';
 import { cellOfSlot, cursorOfCell } from '../../engine/scan-cursor.ts';
 import type { CellRange } from '../../engine/types.ts';
 import type { Services } from '../resp-context.ts';
 import { type Call, coveredShards, type ServerCommand } from './command.ts';
-import { busyShard } from './keys.ts';
-import { ShardPatience } from './shard-patience.ts';
+import { busyShard, ShardPatience } from './shard-patience.ts';
 
 /** Keys behind the random position, of which one is chosen. */
 const sampleKeys = 16;
@@ -39,9 +39,17 @@ function randomCell({ first, end }: CellRange, database: number): number {
 function randomShard(call: Call): number | undefined {
   const { engine } = call.services;
   if (call.connection.client.database !== 0) return coveredShards(call)[0];
+  const foreignKeys = new Map<number, number>();
+  for (let database = 1; database < engineLimits.databases; database++) {
+    const shard = engine.shardOfSlot(slotOfDatabase(database));
+    foreignKeys.set(
+      shard,
+      (foreignKeys.get(shard) ?? 0) + engine.databaseStatistics(database).keys,
+    );
+  }
   const counts = coveredShards(call).map((shard) => ({
     shard,
-    keys: engine.shardStatistics(shard).keys,
+    keys: engine.shardStatistics(shard).keys - (foreignKeys.get(shard) ?? 0),
   }));
   let left = Math.random() * counts.reduce((sum, { keys }) => sum + keys, 0);
   const chosen = counts.find(({ keys }) => {
@@ -62,7 +70,7 @@ async function findKey(
   let cursor = start;
   for (;;) {
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
-    if (part.status === 'not-leader') return undefined;
+    if (part.status === 'not-leader') return 'busy';
     if (part.status === 'park') {
       if (!(await patience.wait())) return 'busy';
       continue;

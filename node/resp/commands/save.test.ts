@@ -3,7 +3,7 @@ import { describe, it } from 'mocha';
 import { readReply, runCommand, withClient } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
-import type { Served } from '../../server/testing/serve-resp.ts';
+import { ownTopology, type Served } from '../../server/testing/serve-resp.ts';
 
 const stored = { settings: { dataDirectory: '/data' } };
 
@@ -90,5 +90,23 @@ describe('SAVE and its relatives', () => {
     setSynced(second);
     expect(String(await runCommand(client, 'SAVE'))).to.match(/MISCONF/);
     expect(String(await runCommand(client, 'BGSAVE'))).to.match(/MISCONF/);
+  });
+
+  it('does not confirm the volume of a node that is in sync but silent', async () => {
+    await using served = await serveAny(3, stored);
+    const [{ topology, port }] = served.nodes as [Served];
+    let version = 1;
+    const setInSync = (inSync: readonly string[]): void => {
+      const own = ownTopology(4, { host: '127.0.0.1', port }, ++version);
+      topology.set({ ...own, shards: own.shards.map((shard) => ({ ...shard, inSync })) });
+    };
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    served.disconnect(2);
+    setInSync(['1', '2']);
+    for (const command of ['SAVE', 'BGSAVE', 'LASTSAVE']) {
+      await client.expect([command], '-TRYAGAIN The node 2 has data, but does not answer\r\n');
+    }
+    setInSync(['1']);
+    await client.expect(['SAVE'], '+OK\r\n');
   });
 });

@@ -126,6 +126,7 @@ async function collect(
       ...(options.type === undefined ? {} : { type: options.type }),
     };
     const part = engine.scan(shard, cursor, scanOptions, clock.nowMs(), clock.monotonicMs());
+    if (part.status === 'not-leader' && database !== 0) return undefined;
     if (part.status === 'park') {
       if (keys.length > 0 && hasAdvanced()) {
         return { cursor, keys };

@@ -1,5 +1,7 @@
 import type { Services } from '../resp-context.ts';
 
+export const busyShard = 'TRYAGAIN A shard of this node is busy, try again later';
+
 /** Waits for a shard that is busy, but not longer than a command may wait. */
 export class ShardPatience {
   readonly #services: Services;

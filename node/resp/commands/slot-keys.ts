@@ -6,13 +6,14 @@ import type { Services } from '../resp-context.ts';
 /**
  * Calls `take` with each key of a slot and a database until it returns false. The engine keeps the keys of 16
  * slots together, in a cell. So this scans one cell, in one slice for each event-loop turn, and
- * other commands run in between. Finds no keys if this node does not lead the slot.
+ * other commands run in between. Finds no keys if this node does not lead the slot. Returns false if
+ * the shard was busy for too long.
  */
 export async function keysInSlot(
   { engine, clock, settings, time }: Services,
   { slot, database }: { readonly slot: number; readonly database: number },
   take: (key: Uint8Array) => boolean,
-): Promise<void> {
+): Promise<boolean> {
   const shard = engine.shardOfSlot(slot);
   const deadlineMs = clock.monotonicMs() + settings().promiseMilliseconds;
   const options = {
@@ -27,17 +28,17 @@ export async function keysInSlot(
   while (!done) {
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
     if (part.status === 'not-leader') {
-      return;
+      return true;
     }
     if (part.status === 'park') {
       if (clock.monotonicMs() >= deadlineMs) {
-        return;
+        return false;
       }
       await engine.waitForShard(shard, Math.ceil(deadlineMs - clock.monotonicMs()));
     } else {
       for (const { key } of part.entries) {
         if (slotInDatabase(key, database) === slot && !take(key)) {
-          return;
+          return true;
         }
       }
       cursor = part.cursor;
@@ -47,4 +48,5 @@ export async function keysInSlot(
       await time.nextTurn();
     }
   }
+  return true;
 }

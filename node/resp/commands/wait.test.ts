@@ -1,8 +1,12 @@
+import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { readReply, withClient } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { ownTopology } from '../../server/testing/serve-resp.ts';
+import { ShardCaller } from '../any/shard-caller.ts';
+import { Reply } from '../resp-reply.ts';
+import { wait } from './wait.ts';
 
 describe('WAIT', () => {
   it('checks its arguments', () =>
@@ -27,6 +31,17 @@ describe('WAIT', () => {
       topology.set({ ...alone, shards: alone.shards.map((shard) => ({ ...shard, inSync })) });
       expect(await readReply(client)).to.equal(2);
     }));
+
+  it('leaves nothing behind, and is not a slow command', () =>
+    withClient(async (client, { services }) => {
+      await client.expect(['WAIT', '1', '30'], ':0\r\n');
+      await client.expect(['SLOWLOG', 'LEN'], ':0\r\n');
+      const connection = new ShardCaller({ protocol: 2, shard: 0, database: 0 });
+      const words = ['WAIT', '1', '1'].map((text) => Buffer.from(text));
+      await wait.run({ arguments: words, connection, services, reply: new Reply(2) });
+      expect(getEventListeners(connection.client.closedSignal, 'abort')).to.deep.equal([]);
+    }));
+
   it('ends when its client has gone', () =>
     withClient(async (client, { port }) => {
       await using other = await RawClient.connect(port);

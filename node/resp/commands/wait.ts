@@ -12,6 +12,7 @@ import { parseInteger, type ServerCommand } from './command.ts';
 export const wait: ServerCommand = {
   name: 'WAIT',
   arity: 3,
+  mostlyWaits: true,
   run: async ({ arguments: given, connection, services, reply }) => {
     const wanted = parseInteger(given[1]);
     const timeoutMs = parseInteger(given[2]);
@@ -65,8 +66,10 @@ async function until(
     if (test()) done.resolve();
   });
   const timer = setTimeout(done.resolve, timeoutMs);
-  signal.addEventListener('abort', () => done.resolve());
+  const onAbort = (): void => done.resolve();
+  signal.addEventListener('abort', onAbort);
   await done.promise;
+  signal.removeEventListener('abort', onAbort);
   clearTimeout(timer);
   unsubscribe();
 }
