@@ -46,7 +46,7 @@ export async function answerQuestion(
     } else if (kind === 'invalidate') {
       const { protocol, isListening } = connection.client;
       const gets = protocol === 3 || isListening;
-      if (gets) connection.subscriber.push(invalidationFrame(question.keys, protocol));
+      if (gets) connection.subscriber.push(invalidationFrame(question.messages, protocol));
     } else if (kind === 'kill') {
       connection.destroy();
     } else if (kind === 'clients') {

@@ -8,6 +8,7 @@ import type { Client } from './client-state.ts';
 import type { InfoCounters } from './info-counters.ts';
 import type { EventTypesChange } from './notifications/shared-event-types.ts';
 import type { SlowCommands } from './slow-log.ts';
+import type { Invalidations } from './tracking/invalidations.ts';
 
 /** Selects connections. A connection matches if all given conditions are true. */
 export interface ClientFilter {
@@ -33,7 +34,7 @@ export type Question =
   | {
       readonly kind: 'invalidate';
       readonly filter: ClientFilter;
-      readonly keys: readonly string[] | undefined;
+      readonly messages: Invalidations;
     }
   | ({ readonly kind: 'pause'; readonly filter: ClientFilter } & PauseOptions)
   | { readonly kind: 'unpause' }

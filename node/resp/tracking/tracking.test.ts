@@ -96,6 +96,14 @@ describe('CLIENT TRACKING', () => {
       await tracker.expect(['GET', 'b{t}'], '$1\r\n2\r\n');
     }));
 
+  it('sends one message for each key that the client has read, as Redis does', () =>
+    withTracker([], async (tracker, writer) => {
+      await runCommand(tracker, 'MGET', 'a{t}', 'b{t}');
+      await runCommand(writer, 'MSET', 'a{t}', '1', 'b{t}', '1');
+      expect(await readReply(tracker)).to.deep.equal(invalidated('a{t}'));
+      expect(await readReply(tracker)).to.deep.equal(invalidated('b{t}'));
+    }));
+
   it('names a key twice after several writes, because a client can ignore its own', () =>
     withTracker(['BCAST'], async (tracker, writer) => {
       for (const key of ['a', 'a', 'b', 'b', 'b', 'c']) await runCommand(writer, 'SET', key, '1');
@@ -239,7 +247,8 @@ describe('CLIENT TRACKING', () => {
       async (tracker) => {
         for (let index = 0; index < 5; index++) tracker.command('GET', `k${index}`);
         for (let index = 0; index < 5; index++) expect(await readReply(tracker)).to.equal(null);
-        expect(await readReply(tracker)).to.deep.equal(invalidated('k0', 'k1'));
+        expect(await readReply(tracker)).to.deep.equal(invalidated('k0'));
+        expect(await readReply(tracker)).to.deep.equal(invalidated('k1'));
       },
       { pubsubBounds: { queuedBytesMax: 2 ** 20, subscriptionBytesMax: 3 * 260 } },
     ));

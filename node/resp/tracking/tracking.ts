@@ -16,7 +16,7 @@ import type { Subscriber } from '../pubsub/subscriptions.ts';
 import type { Services } from '../resp-context.ts';
 import { NodeReaders } from './changed-keys-command.ts';
 import { ClientTracking, type ReadKeys, type TrackingOptions } from './client-tracking.ts';
-import { brokenRedirectFrame, invalidationFrame } from './invalidations.ts';
+import { brokenRedirectFrame, type Invalidations, invalidationFrame } from './invalidations.ts';
 import { OtherNodes } from './other-nodes.ts';
 import { TrackedKeys } from './tracked-keys.ts';
 import { TrackedPrefixes } from './tracked-prefixes.ts';
@@ -212,21 +212,22 @@ export class Tracking {
     const changes = this.#unsent.get(who);
     if (changes === undefined || who.hasMissingReplies) return;
     this.#unsent.delete(who);
-    await this.#send(who, changes === 'all' ? undefined : listKeys(changes));
+    const isBroadcast = who.client.tracking?.options.mode === 'broadcast';
+    await this.#send(who, changes === 'all' ? undefined : listMessages(changes, isBroadcast));
   }
 
-  async #send(who: Subscriber, keys: readonly string[] | undefined): Promise<void> {
+  async #send(who: Subscriber, messages: Invalidations): Promise<void> {
     const { client } = who;
     const { tracking, protocol } = client;
     if (tracking === undefined) return;
     const { redirect } = tracking.options;
     if (redirect === 0) {
       // In RESP2, the client could not distinguish the message from a reply.
-      if (protocol === 3) who.push(invalidationFrame(keys, 3));
+      if (protocol === 3) who.push(invalidationFrame(messages, 3));
       return;
     }
     const filter = { ids: [redirect] };
-    const answers = await this.#context.ask({ kind: 'invalidate', filter, keys });
+    const answers = await this.#context.ask({ kind: 'invalidate', filter, messages });
     tracking.isRedirectBroken = answers.every(({ ids }) => ids.length === 0);
     if (tracking.isRedirectBroken && protocol === 3) who.push(brokenRedirectFrame(redirect));
   }
@@ -235,7 +236,10 @@ export class Tracking {
 /**
  * A key that has changed several times occurs twice. Some clients ignore the first message after their own write. Without
  * the second name, they would miss the write of another client.
+ *
+ * As in Redis, only a broadcast has several keys in one message. Other clients rely on that.
  */
-function listKeys(changes: ReadonlyMap<string, boolean>): string[] {
-  return [...changes].flatMap(([key, isRepeated]) => (isRepeated ? [key, key] : key));
+function listMessages(changes: ReadonlyMap<string, boolean>, isBroadcast: boolean): Invalidations {
+  const keys = [...changes].flatMap(([key, isRepeated]) => (isRepeated ? [key, key] : key));
+  return isBroadcast ? [keys] : keys.map((key) => [key]);
 }
