@@ -24,7 +24,7 @@ import { ShownCommands } from './monitor/shown-commands.ts';
 import { findOtherDatabase, namesDatabase } from './own-database.ts';
 import { sentinelChannel } from './pubsub/pubsub.ts';
 import { findSortProblem, scriptPermission } from './script-permission.ts';
-import type { ClientTracking } from './tracking/client-tracking.ts';
+import { type ClientTracking, findWrittenKeys } from './tracking/client-tracking.ts';
 
 const star = 0x2a;
 const lineFeed = 0x0a;
@@ -93,7 +93,7 @@ export class CommandGuard {
     monotonicMs: number,
     atOnce: boolean,
   ): number {
-    const { client, context, owner } = this.#options;
+    const { client, context, output, owner } = this.#options;
     const runner = this.#runner;
     if (atOnce) runner.blocked = undefined;
     runner.needed = 0;
@@ -124,6 +124,7 @@ export class CommandGuard {
       }
     }
     runner.consumed = at;
+    output.endReplies();
     return commands;
   }
 
@@ -145,7 +146,7 @@ export class CommandGuard {
       if (this.#isPaused()) break;
       at = end;
       const row = reader.row();
-      if (row !== undefined) this.#rememberReads(row);
+      if (row !== undefined) this.#trackKeys(row);
       // After these commands, the client can have other rights, or other keys can be tracked.
       const isChange = row?.flags.includes('no_auth') === true || row?.name === 'CLIENT';
       if (isChange || row?.group === 'pubsub') break;
@@ -178,11 +179,13 @@ export class CommandGuard {
     return true;
   }
 
-  /** The client can cache the keys that the command in the reader reads. */
-  #rememberReads(row: CommandRow): void {
+  /** The client can cache the keys that the command in the reader reads, and must drop those that it writes. */
+  #trackKeys(row: CommandRow): void {
     const { client, context, output } = this.#options;
     const { tracking } = client;
     if (tracking?.remembersReads !== true || !fits(row.arity, reader.count)) return;
+    const written = findWrittenKeys(row, reader);
+    if (written.length > 0) context.tracking.expectWrites(output, written);
     const keys = tracking.findReadKeys(row, reader);
     if (keys.length > 0) context.tracking.rememberReads(output, keys);
   }

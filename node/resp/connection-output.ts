@@ -166,7 +166,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     return this.#uncommitted !== undefined || this.client.awaitsReplies;
   }
 
-  /** Call this when the client has the replies that were missing. */
+  /** Call this when the client may have all its replies. It then gets the messages that have waited for them. */
   endReplies(): void {
     if (this.client.tracking !== undefined) void this.#context.tracking.sendTo(this);
   }

@@ -1,5 +1,5 @@
 /** What CLIENT TRACKING has set for one client, and which of its commands read keys that it can cache. */
-import type { CommandRow } from '../../engine/command-table/command-row.ts';
+import { type CommandRow, canWrite } from '../../engine/command-table/command-row.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { CommandReader } from '../any/command-reader.ts';
 import { isKey, keysOf } from '../commands/command-keys.ts';
@@ -87,7 +87,19 @@ export class ClientTracking {
 
 /** As in Redis, only commands that can't write count, and scripts with all their keys. */
 function keysRead(row: CommandRow, reader: CommandReader): ReadKeys {
-  if (!row.flags.includes('readonly') && row.group !== 'scripting') return nothing;
+  return row.flags.includes('readonly') || row.group === 'scripting'
+    ? listKeys(row, reader)
+    : nothing;
+}
+
+/** Returns the keys that the command in the reader can change. */
+export function findWrittenKeys(row: CommandRow, reader: CommandReader): ReadKeys {
+  if (!canWrite(row)) return nothing;
+  // FLUSHALL and FLUSHDB
+  return row.keys.length === 0 ? 'many' : listKeys(row, reader);
+}
+
+function listKeys(row: CommandRow, reader: CommandReader): ReadKeys {
   if (reader.count > serverLimits.trackedArgumentsMax) return 'many';
   const isSimple = row.keys.every((spec) => !spec.counted && spec.keyword === undefined);
   if (!isSimple) {

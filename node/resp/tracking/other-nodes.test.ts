@@ -4,7 +4,7 @@ import { describe, it } from 'mocha';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
-import type { Served } from '../../server/testing/serve-resp.ts';
+import { type Served, serveResp } from '../../server/testing/serve-resp.ts';
 import { NodeReaders } from './changed-keys-command.ts';
 
 describe('CLIENT TRACKING on the port any', () => {
@@ -25,6 +25,22 @@ describe('CLIENT TRACKING on the port any', () => {
     const found = new Set<unknown>();
     while (found.size < 8) {
       for (const key of ((await readReply(tracker)) as [string, string[]])[1]) found.add(key);
+    }
+  });
+
+  it('reports the own writes of a client before its next reply, as on the port direct', async () => {
+    await using served = await serveAny(3);
+    await using single = await serveResp();
+    for (const port of [...served.ports, single.port]) {
+      for (const write of ['SET KEY 1', 'INCRBY KEY 1', 'EVAL return(1) 1 KEY']) {
+        await using tracker = await RawClient.connect(port);
+        await runCommand(tracker, 'HELLO', '3');
+        await tracker.expect(['CLIENT', 'TRACKING', 'ON'], '+OK\r\n');
+        const key = `${port}:${write.length}`;
+        await runCommand(tracker, 'GET', key);
+        await runCommand(tracker, ...write.replace('KEY', key).split(' '));
+        expect(await runCommand(tracker, 'PING')).to.deep.equal(['invalidate', [key]]);
+      }
     }
   });
 

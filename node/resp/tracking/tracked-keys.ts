@@ -29,6 +29,10 @@ export class TrackedKeys {
     }
   }
 
+  has(key: string, reader: Subscriber): boolean {
+    return this.#readers.get(key)?.has(reader) === true;
+  }
+
   /** Forgets a key, and returns the clients that cache it. */
   take(key: string): Iterable<Subscriber> {
     const readers = this.#readers.get(key);

@@ -2,6 +2,7 @@
  * Notifies the clients of one thread when keys that they cache have changed (CLIENT TRACKING).
  *
  * - The command guard reports each key that such a client reads, before the command runs.
+ * - It also reports the client's own writes. So their messages come directly behind the replies.
  * - The engine reports the keys of all writes, expiries and evictions while anybody listens.
  * - A message follows the replies to all commands that the client has sent. So an older value never comes after it.
  *
@@ -133,6 +134,18 @@ export class Tracking {
       this.#isCheckRequested = false;
       this.#check();
     });
+  }
+
+  /**
+   * The next command of the client can change these keys. The engine reports that some milliseconds later, when
+   * the client may have read its cache already. Call `sendTo` after the command.
+   */
+  expectWrites(who: Subscriber, keys: ReadKeys): void {
+    if (keys === 'many' || this.#manyKeys.has(who)) {
+      this.#unsent.set(who, 'all');
+      return;
+    }
+    for (const key of keys) if (this.#keys.has(key, who)) this.#addFor(who, key);
   }
 
   #check(): void {
