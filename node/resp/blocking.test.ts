@@ -281,6 +281,25 @@ describe('commands that wait for elements', () => {
     expect(await client.line()).to.match(/^-(MOVED|CLUSTERDOWN) /);
   });
 
+  for (const [take, give] of [
+    ['BLPOP k 0.01', 'RPUSH k 1'],
+    ['BLMPOP 0.01 1 k LEFT', 'RPUSH k 1'],
+    ['BZPOPMIN k 0.01', 'ZADD k 1 a'],
+  ] as const) {
+    it(`are not overtaken by a new client of the same node: ${take}`, async () => {
+      await using served = await serveAny(2, { shards: 1 });
+      for (const port of served.ports) {
+        await using oldest = await RawClient.connect(port);
+        await using newest = await RawClient.connect(port);
+        oldest.command(...take.replace('0.01', '0').split(' '));
+        await untilBlocked(newest, 1);
+        newest.command(...give.split(' ')).command(...take.split(' '));
+        expect([await readReply(newest), await readReply(newest)]).to.deep.equal([1, null]);
+        expect(await readReply(oldest)).to.include('k');
+      }
+    });
+  }
+
   it('continue at the new leader on the port any', async () => {
     await using served = await serveAny(2, { shards: 1 });
     await using client = await RawClient.connect(served.ports[0] ?? 0);

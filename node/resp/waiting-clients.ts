@@ -15,6 +15,8 @@ import type { ThreadStatistics } from '../runtime/statistics.ts';
 export interface WaitingClient {
   /** The slot of the keys. */
   readonly slot: number;
+  /** Clients with the same name compete for the same elements. */
+  readonly queue?: string | undefined;
   /** `Engine.arrivals` of this slot when the command found no elements. */
   readonly seen: number;
   /** When the client stops waiting, monotonic milliseconds. */
@@ -75,6 +77,18 @@ export class WaitingClients {
     return true;
   }
 
+  /** Returns the client that has waited longest for a queue. */
+  findOldest(queue: string): WaitingClient | undefined {
+    return this.#retryMs.keys().find((who) => who.queue === queue);
+  }
+
+  /** Runs the command of a client again, unless it runs already or has ended. */
+  retry(who: WaitingClient): void {
+    if (!this.isAsleep(who)) return;
+    this.#retryMs.set(who, Number.POSITIVE_INFINITY);
+    who.retry();
+  }
+
   #check(): void {
     const { clock, engine } = this.#context;
     const nowMs = clock.monotonicMs();
@@ -83,8 +97,7 @@ export class WaitingClients {
       if (nowMs >= who.untilMs) {
         who.end();
       } else if (nowMs >= retryMs || engine.arrivals(who.slot) !== who.seen) {
-        this.#retryMs.set(who, Number.POSITIVE_INFINITY);
-        who.retry();
+        this.retry(who);
       }
     }
     if (this.#retryMs.size > 0) this.#wake.listen();

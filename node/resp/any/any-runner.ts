@@ -13,7 +13,7 @@ import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits } from '../commands/command.ts';
 import { frameEnd } from '../frame.ts';
 import { AnyTransaction } from './any-transaction.ts';
-import { BlockingRequest, waitingTimeMs } from './blocking-request.ts';
+import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
 import { findClusterCommand } from './cluster-commands.ts';
@@ -308,6 +308,7 @@ export class AnyRunner extends CommandRunner {
     const request = new BlockingRequest({
       ...{ runner: this.#options, router: this.#router, slot },
       command: Buffer.from(bytes.subarray(start, reader.end)),
+      queue: queueOf(row, reader, client.database),
       timeoutMs,
       onReplies: (all) => {
         const replies = explainSeveralSlots(all, 0) ?? all;
@@ -315,7 +316,7 @@ export class AnyRunner extends CommandRunner {
         this.#deliver({ replies, length, heldBytes: all.length, rest: undefined }, running);
       },
     });
-    request.send();
+    request.begin();
     // It reads nothing that a client can cache, and messages must not wait for it.
     client.awaitsReplies = false;
     running.isHere = false;

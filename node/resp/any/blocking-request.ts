@@ -27,12 +27,27 @@ export function waitingTimeMs(
   return Math.ceil(Number(Buffer.from(timeout.subarray(0, 32)).toString('latin1')) * 1000);
 }
 
+/** Names the first key of the command in the reader. Undefined: it reads a stream, whose readers don't take turns. */
+export function queueOf(
+  row: CommandRow,
+  reader: CommandReader,
+  database: number,
+): string | undefined {
+  if (row.routingKey === keysBehindStreams) return undefined;
+  const key = reader.argument(reader.keyPosition(row)).subarray(0, queueNameBytesMax);
+  return `${database} ${Buffer.from(key).toString('latin1')}`;
+}
+
+/** Longer keys with the same beginning only cause needless attempts. */
+const queueNameBytesMax = 128;
+
 export interface BlockingOptions {
   readonly runner: RunnerOptions;
   readonly router: RequestRouter;
   /** The whole command. */
   readonly command: Uint8Array;
   readonly slot: number;
+  readonly queue: string | undefined;
   /** 0: without a limit. */
   readonly timeoutMs: number;
   /** Called once, with replies that the router holds. */
@@ -50,6 +65,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   readonly protocol: 2 | 3;
   readonly database: number;
   readonly untilMs: number;
+  readonly queue: string | undefined;
   seen = 0;
   readonly #options: BlockingOptions;
   #command: Uint8Array;
@@ -59,6 +75,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     this.#options = options;
     this.protocol = client.protocol;
     this.database = client.database;
+    this.queue = options.queue;
     this.#command = options.command;
     // The leader refuses invalid numbers.
     const { timeoutMs } = options;
@@ -91,7 +108,25 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     return this.#options.runner.client.hasLeft;
   }
 
-  send(): void {
+  /**
+   * Makes the first attempt. This node learns of new elements later than the client that adds them. So the client
+   * that has waited longest asks first. Otherwise one that returns a token would take it again for ever.
+   */
+  begin(): void {
+    const { waiting } = this.#options.runner.context;
+    const oldest = this.queue === undefined ? undefined : waiting.findOldest(this.queue);
+    if (oldest === undefined) {
+      this.#send();
+      return;
+    }
+    // Not in this call, because the other client can continue with its next commands.
+    setImmediate(() => {
+      waiting.retry(oldest);
+      this.#send();
+    });
+  }
+
+  #send(): void {
     const { router, runner } = this.#options;
     // Elements that arrive from now on cause another attempt.
     this.seen = runner.context.engine.arrivals(this.slot);
@@ -119,7 +154,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   retry(): void {
     if (this.isGone) return;
     const error = findLostRights(this.#options.runner.client, this.#options.command);
-    if (error === undefined) this.send();
+    if (error === undefined) this.#send();
     else this.end(error);
   }
 
