@@ -15,6 +15,11 @@ export const scriptLimits = {
   sourceBytesMax: 64 * 1024,
   /** The same without comments and spaces. Compiling it takes about as long as the longest script. */
   codeBytesMax: 32 * 1024,
+  /**
+   * Variables in the generated JavaScript: one for each local variable, `and`, `or` and call of a method, and some for
+   * a loop or a multiple assignment. V8 needs a second for 12,000 of them. The longest script of BullMQ has 450.
+   */
+  variablesMax: 2_500,
   /** Sources that a node knows for EVALSHA, with 44 bytes for each. They are a part of the memory of the process. */
   knownSourceBytesMax: 2 ** 20,
   /** Compiled scripts of a thread. Programs that write arguments into their scripts fill this. */
@@ -28,7 +33,7 @@ export const scriptLimits = {
   logMessageBytesMax: 1024,
   /** A unit of work, as the engine counts it, takes about as long as this number of steps. */
   stepsOfWork: 32,
-  /** Units of work to compile a script, in addition to one for each 8 bytes. */
+  /** Units of work to compile a script, in addition to that for its length. */
   workOfCompiling: 200,
   /** Units of work of the shortest script. */
   workOfScript: 8,

@@ -100,14 +100,11 @@ export class ScriptCache {
   }
 
   #compile(source: string): Script {
-    const { cachedScriptsMax, sourceBytesMax, cachedSourceBytesMax, workOfCompiling } =
-      scriptLimits;
+    const { cachedScriptsMax, sourceBytesMax, cachedSourceBytesMax } = scriptLimits;
     if (source.length > sourceBytesMax) {
       throw new LuaError(`user_script:1: a script may have at most ${sourceBytesMax} bytes`);
     }
-    // A source with an error at its end takes as long as a valid one.
-    this.#compileWork += workOfCompiling + (source.length >> 3);
-    const script = new Script(source, compileLua(source, this.#globals));
+    const script = new Script(source, this.#compileAndCount(source));
     this.#bytes += source.length;
     for (const [oldest, { sha }] of this.#bySource) {
       const isFull = this.#bySource.size >= cachedScriptsMax || this.#bytes > cachedSourceBytesMax;
@@ -119,6 +116,18 @@ export class ScriptCache {
     this.#bySource.set(source, script);
     this.#bySha.set(script.sha, script);
     return script;
+  }
+
+  /** Dense code becomes much longer in JavaScript, and takes longer. A wrong source counts as dense. */
+  #compileAndCount(source: string): LuaChunk {
+    let growthBytes = Math.min(source.length, scriptLimits.codeBytesMax) * 2;
+    try {
+      const chunk = compileLua(source, this.#globals);
+      growthBytes = Math.max(0, String(chunk).length - source.length);
+      return chunk;
+    } finally {
+      this.#compileWork += scriptLimits.workOfCompiling + (source.length >> 3) + (growthBytes >> 2);
+    }
   }
 
   /** Returns how long scripts were compiled since the last call, in units of work of the engine. */

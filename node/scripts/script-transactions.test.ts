@@ -50,6 +50,23 @@ describe('many scripts in a transaction', () => {
     expect(repeatInTransaction(makeScripted(), 20, words)).to.match(tooLong);
   });
 
+  it('count the work of compiling dense code', () => {
+    const harness = makeScripted();
+    run(harness, ['MULTI']);
+    for (let index = 0; index < 4; index++) {
+      const source = `if KEYS[2] then local f local t = {${'f(),'.repeat(7_000)}${index}} end`;
+      run(harness, ['EVAL_RO', source, '1', '{t}a']);
+    }
+    expect(run(harness, ['EXEC'])).to.match(tooLong);
+  });
+
+  it('are refused if they have so many variables that V8 needs long for them', () => {
+    for (const code of [`${'t[a],'.repeat(6_000)}a=1`, 't:f()'.repeat(6_000)]) {
+      const reply = run(makeScripted(), ['EVAL', `local t,a={},1 ${code}`, '0']);
+      expect(reply).to.match(/^-ERR Error compiling.*at most 2500 variables/);
+    }
+  });
+
   it('count their work if they end without memory', () => {
     const words = ['EVAL_RO', 'for i = 1, 1e6 do end return ("x"):rep(3e6)', '1', '{t}a'];
     expect(repeatInTransaction(makeScripted(), 5, words)).to.match(tooLong);

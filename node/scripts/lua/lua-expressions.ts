@@ -2,6 +2,7 @@
  * Compiles the expressions of a Lua script to JavaScript. The result contains no text of the script: its names
  * become numbered variables, and its strings become constants that are passed to the compiled function.
  */
+import { scriptLimits } from '../limits.ts';
 import { LuaLexer } from './lua-lexer.ts';
 import { FunctionScope } from './lua-scopes.ts';
 import { LuaTable } from './lua-table.ts';
@@ -82,6 +83,11 @@ export abstract class ExpressionCompiler {
   protected abstract compileFunction(line: number, hasSelf: boolean): string;
 
   protected newVariable(): string {
+    if (this.#variables >= scriptLimits.variablesMax) {
+      this.lexer.fail(
+        `a script may have at most ${scriptLimits.variablesMax} variables and intermediate results`,
+      );
+    }
     return `v${++this.#variables}`;
   }
 
