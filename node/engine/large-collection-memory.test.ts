@@ -33,6 +33,18 @@ function commit({ engine, connection }: Harness): number {
 describe('the memory of large hashes and sets', function () {
   this.timeout(120_000);
 
+  it('has no page above the longest value, even if a client chooses neighbours', () => {
+    const harness = makeHarness({ reservedBytes: 512 << 20, budgetBytes: 400 << 20 });
+    for (let first = 0; first < 60_000; first += 3000) addFields(harness, 'h', 3000, first, 1);
+    const neighbours = listOf(parseReply(run(harness, ['HKEYS', 'h']))).slice(0, 20);
+    const replies = neighbours.map((field) => run(harness, ['HSET', 'h2', field, 'v'.repeat(1e6)]));
+    const stored = replies.filter((reply) => reply === ':1\r\n');
+    expect(stored).to.have.length(16);
+    expect(replies.at(-1)).to.match(/^-ERR elements with similar hashes/);
+    expect(run(harness, ['HLEN', 'h2'])).to.equal(':16\r\n');
+    expect(run(harness, ['HDEL', 'h2', ...neighbours])).to.equal(':16\r\n');
+  });
+
   it('becomes free in the background, so that removals are short', () => {
     const removals = [
       ['DEL'],

@@ -92,6 +92,11 @@ export const KIND_RECORDS: i32 = 0;
 export const KIND_INDEX: i32 = 1;
 export const KIND_BUFFERS: i32 = 2;
 
+/** Older nodes can't read the record (twin/content-format.ts). */
+export const REFUSED_FORMAT: u32 = 1;
+/** A page would become too long (collections/page-records.ts). */
+export const REFUSED_PAGE: u32 = 2;
+
 /**
  * The private state of a thread. Only this thread writes it. Others read its statistics without a
  * lock.
@@ -228,8 +233,8 @@ export class Thread {
   keptBytes: u32;
   /** 1: the copy to which this thread applies entries lacks keys of later cuts. */
   isPartial: u32;
-  /** 1: older nodes can't read the record of the current command (twin/content-format.ts). */
-  refusesFormat: u32;
+  /** Why a record of the current command was refused although there is memory: a REFUSED_… constant, or 0. */
+  refusal: u32;
   exchangeCursor: u64;
   /** Calls of `compact` that had nothing to do. */
   rests: u32;

@@ -5,7 +5,7 @@
  *
  * If the average page becomes too long, the next page in order splits. So a write changes at most a few pages.
  */
-import { BALANCED_BYTES_MAX, INLINE_VALUE_BYTES_MAX, COLLECTION_PAGE_BYTES } from '../generated/constants';
+import { BALANCED_BYTES_MAX, INLINE_VALUE_BYTES_MAX, COLLECTION_PAGE_BYTES, PAGE_BYTES_MAX } from '../generated/constants';
 import { joinScratch, KIND_RECORDS, Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
@@ -250,6 +250,7 @@ function joinPages(thread: Thread, collection: usize): bool {
   if (bytes != 0) {
     const first = pageAt(collection, origin);
     const length = pageLength(collection, origin);
+    if (length + bytes > PAGE_BYTES_MAX) return false;
     const built = makePage(thread, collection, origin, length + bytes);
     if (built == 0) return false;
     copyBytes(built, first, length);

@@ -12,7 +12,8 @@
  * Each write of a collection also replaces its head, so the version of the key changes. If a head leaves the index, its
  * pages become garbage (purge.ts).
  */
-import { collectionMemory, Thread } from '../arena-layout';
+import { PAGE_BYTES_MAX } from '../generated/constants';
+import { collectionMemory, REFUSED_PAGE, Thread } from '../arena-layout';
 import { mayTakeMemory } from '../gate';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
@@ -249,7 +250,9 @@ export function storePageRecord(collection: usize, record: usize, must: bool): b
   const sequence = state.sequence;
   setType(record, TYPE_PAGE);
   setVersion(record, sequence);
-  const admitted = must || mayTakeMemory(shard);
+  const isTooLong = storedLength(record) > PAGE_BYTES_MAX;
+  if (isTooLong) thread.refusal = REFUSED_PAGE;
+  const admitted = !isTooLong && (must || mayTakeMemory(shard));
   state.slotEntries = NOTHING;
   if (admitted && changeReference(thread, shard, cell, state.hash, before, record, sequence, must, state.slot)) {
     return true;

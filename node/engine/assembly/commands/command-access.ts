@@ -22,6 +22,8 @@ import {
   MESSAGE_MOVED_LENGTH,
   MESSAGE_NO_REPLICAS,
   MESSAGE_NO_REPLICAS_LENGTH,
+  MESSAGE_LONG_PAGE,
+  MESSAGE_LONG_PAGE_LENGTH,
   MESSAGE_OLD_NODES,
   MESSAGE_OLD_NODES_LENGTH,
   MESSAGE_OUT_OF_MEMORY,
@@ -52,7 +54,7 @@ import {
   parkReasonOf,
   TOO_FEW_REPLICAS,
 } from '../gate';
-import { header, textScratch, Thread } from '../arena-layout';
+import { header, REFUSED_FORMAT, REFUSED_PAGE, textScratch, Thread } from '../arena-layout';
 import { hashKey, slotOf } from '../memory/hash';
 import { keyBytesOf } from '../memory/key-length';
 import { writeUnsigned } from '../resp/numbers';
@@ -107,14 +109,14 @@ export function failWrongType(thread: Thread): i32 {
 }
 
 /**
- * Replies why a record can't be stored: there is no memory, or an older node can't read it. If keys are evicted,
+ * Replies why a record can't be stored: there is no memory, or `thread.refusal` has the reason. If keys are evicted,
  * the command waits for memory instead.
  */
 export function failOutOfMemory(thread: Thread): i32 {
-  if (thread.refusesFormat) {
-    thread.refusesFormat = 0;
-    return fail(thread, MESSAGE_OLD_NODES, MESSAGE_OLD_NODES_LENGTH);
-  }
+  const refusal = thread.refusal;
+  thread.refusal = 0;
+  if (refusal == REFUSED_FORMAT) return fail(thread, MESSAGE_OLD_NODES, MESSAGE_OLD_NODES_LENGTH);
+  if (refusal == REFUSED_PAGE) return fail(thread, MESSAGE_LONG_PAGE, MESSAGE_LONG_PAGE_LENGTH);
   if (awaitsEviction()) {
     thread.shardAddress = addressOfShard(shardOfCell(cellOfSlot(thread.slot)));
     thread.reason = PARK_MEMORY;

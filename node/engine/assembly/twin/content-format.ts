@@ -10,7 +10,7 @@
  * join any more. If older nodes can't read a new kind of record or effect, add a number.
  */
 import { CONTENT_FORMAT } from '../generated/constants';
-import { header, Thread } from '../arena-layout';
+import { header, REFUSED_FORMAT, Thread } from '../arena-layout';
 import { isExpiringHead } from '../collections/expire-pages';
 import { isInDatabase } from './record';
 import { isCollection } from './record-type';
@@ -48,6 +48,6 @@ export function noteFormat(format: u32): void {
 export function admitFormat(thread: Thread, record: usize): bool {
   const format = formatOfRecord(record);
   if (format == 0 || useFormat(format)) return true;
-  thread.refusesFormat = 1;
+  thread.refusal = REFUSED_FORMAT;
   return false;
 }
