@@ -214,6 +214,24 @@ describe('a hand-over', function () {
       await cluster.until((all) => all.every(({ leader }) => leader?.node !== 'local-0'), whole);
     });
   });
+
+  it('between two other nodes fails no command at a node that shuts down', async () => {
+    await cluster.until((all) => all.every(({ inSync }) => inSync.length === 3), whole);
+    await using client = await RawClient.connect(cluster.ports[2]?.any ?? 0);
+    const write = () => client.expect(['SET', keys[0] ?? '', '1'], '+OK\r\n');
+    // The node keeps its connections until it has recorded its end.
+    cluster.setFault(({ client: node, name }) =>
+      node === 'local-2' && name === 'local-node-2' ? { requestDelayMs: 5_000 } : undefined,
+    );
+    await write();
+    cluster.nodes[2]?.signal('SIGTERM');
+    const hasLeft = () => cluster.shard(0).inSync.every(({ node }) => node !== 'local-2');
+    while (!hasLeft()) await write();
+    const next = cluster.shard(0).leader?.node === 'local-0' ? 'local-1' : 'local-0';
+    await transfer(0, next);
+    while (cluster.shard(0).leader?.node !== next) await write();
+    await write();
+  });
 });
 
 function keyOf(shard: number): string {

@@ -41,7 +41,11 @@ import { rulesDueMs } from './timers.ts';
 import { proposeNextGeneration } from './total-loss.ts';
 
 export function applyRules(state: State): void {
-  if (state.stopped && !mustStay(state)) return;
+  if (state.stopped && !mustStay(state)) {
+    // The node still serves its clients for a moment, so the shell must learn of each new leader.
+    state.ruleEvaluations++;
+    return;
+  }
   state.stopped = false;
   if (!areAllRulesDue(state)) {
     applyBatchRules(state);
