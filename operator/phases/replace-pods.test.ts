@@ -217,6 +217,24 @@ describe('replacing nodes with several copies', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
+  /** Changes the template while some pods are not ready, but in the in-sync sets. Returns the deleted pods. */
+  async function replaceWhileNotReady(pods: readonly string[]): Promise<string[]> {
+    const deleted = deletions();
+    world.kubernetes.nodesAct = false;
+    for (const pod of pods) world.kubernetes.breakPod(pod);
+    world.editSpec({ image: 'rdb.dev/r-db:next' });
+    await world.settle();
+    return deleted;
+  }
+
+  it('does not wait for the copies of the node that it must replace', async () => {
+    expect(await replaceWhileNotReady(['demo-0'])).to.deep.equal(['demo-0']);
+  });
+
+  it('keeps such a node while another one is not ready either', async () => {
+    expect(await replaceWhileNotReady(['demo-0', 'demo-1'])).to.deep.equal([]);
+  });
+
   it('allows one eviction at a time, and another if a node that is not ready is not needed', async () => {
     const most = () =>
       world.get(resourceTypes.PodDisruptionBudget, 'demo').spec?.['maxUnavailable'];

@@ -71,8 +71,11 @@ export function planReplacement(
   const busy = isEnding || (!isCutOff && fresh.some(({ pod }) => !isReady(pod)));
   if (busy) return { kind: 'wait', outdated: names, underReplicated: [] };
   const candidates = blocking === undefined ? outdated : [blocking.node];
-  // A pod that is not ready and has no copy can go at once.
-  const idle = candidates.find(({ pod, name }) => !isReady(pod) && !holdsCopy(observed, name));
+  // The missing copies of a pod that is not ready can need the new template, for example more memory.
+  const idle = candidates.find(
+    ({ pod, name }) =>
+      !isReady(pod) && (!holdsCopy(observed, name) || (!isCutOff && isSpare(observed, name))),
+  );
   if (idle !== undefined) return { kind: 'replace', node: idle, outdated: names };
   const [next] = inOrder(observed, candidates);
   if (next === undefined) return { kind: 'done' };
@@ -138,6 +141,18 @@ function holdsCopy(observed: Observed, node: string): boolean {
   return [...observed.shards.values()].some(
     ({ content }) => content === undefined || content.inSync.some((member) => member.node === node),
   );
+}
+
+/** True if each shard that is in sync on a node has all its other copies on nodes that serve. */
+function isSpare(observed: Observed, node: string): boolean {
+  const othersMin = Math.max(1, observed.cluster.spec.replicationFactor - 1);
+  const copies = copiesOf(observed);
+  return [...observed.shards].every(([shard, { content }]) => {
+    if (content === undefined) return false;
+    if (content.inSync.every((member) => member.node !== node)) return true;
+    const { inSync } = copies(shard);
+    return content.assignment.filter((one) => one !== node && inSync.has(one)).length >= othersMin;
+  });
 }
 
 /**
