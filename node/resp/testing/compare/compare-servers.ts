@@ -2,7 +2,7 @@
  * Compares the replies of r_db with those of Redis and Valkey, for random programs:
  *
  *     valkey-server --port 7001 --save ''
- *     node node/resp/testing/compare/compare-servers.ts --ports 7001,7002 --commands 1000000
+ *     npx node node/resp/testing/compare/compare-servers.ts --ports 7001,7002 --commands 1000000
  *
  * The versions of Redis and Valkey differ, too. So a reply is right if one of the servers gives it. Differences are grouped by
  * command and replies, and `known-differences.ts` lists those that are intended. Exits with 1 if there are others.
