@@ -12,7 +12,7 @@ import { milliseconds, perSecond, table } from '../table.ts';
 import { command, outputOption, type Report } from './command.ts';
 
 const options = {
-  against: several('other stores to compare with', ['redis'], 'redis'),
+  against: several('other stores to compare with', ['redis', 'valkey'], 'redis'),
   operations: several('what to measure', ['get', 'set', 'mixed'], 'get,set'),
   rate: number('requests due each second', {
     min: 1,

@@ -15,7 +15,7 @@ const keyBytes = 16;
 const sizes = ['16', '100', '1000'] as const;
 
 const options = {
-  against: several('other stores to compare with', ['redis', 'memcached'], 'redis'),
+  against: several('other stores to compare with', ['redis', 'valkey', 'memcached'], 'redis'),
   keys: number('pairs to store', { min: 1000, max: limits.keysMax, preset: 1_000_000 }),
   values: several('bytes of a value', sizes, '16,100'),
   output: outputOption,
@@ -35,7 +35,7 @@ interface Row {
 }
 
 export const memory = command({
-  summary: 'resident bytes a key, against Redis and memcached',
+  summary: 'resident bytes a key, against Redis, Valkey and memcached',
   brief: '--keys 1000',
   options,
   async run(settings, context): Promise<Report> {
