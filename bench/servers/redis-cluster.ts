@@ -231,6 +231,8 @@ export class RedisCluster implements AsyncDisposable {
       'cluster-enabled': 'yes',
       'cluster-config-file': `nodes-${port}.conf`,
       'cluster-node-timeout': this.#nodeTimeoutMs,
+      // Otherwise a master of Valkey becomes a replica with its last slot, and the tool fails.
+      'cluster-allow-replica-migration': 'no',
       'repl-diskless-sync-delay': 0,
     };
     node.child = await startChild({
