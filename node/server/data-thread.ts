@@ -52,8 +52,10 @@ import { schedulerOn } from '../runtime/scheduler.ts';
 import { ProcessStatistics, type ThreadStatistics } from '../runtime/statistics.ts';
 import type { NodeAddresses, Topology } from '../runtime/topology.ts';
 import { Turn } from '../runtime/turn.ts';
+import { threadMicroseconds } from '../scripts/processor-time.ts';
 import { ScriptRunner } from '../scripts/script-runner.ts';
 import { Evictor } from './evictor.ts';
+import { watchPauses } from './pause-watch.ts';
 import { Sweeper } from './sweeper.ts';
 import type { FromThread, ThreadStart, ToThread } from './thread-messages.ts';
 import { ThreadQuestions } from './thread-questions.ts';
@@ -184,6 +186,12 @@ class DataThread {
       });
     }
     this.#publishStatistics();
+    watchPauses({
+      monotonicMs: clock.monotonicMs,
+      cpuMicroseconds: threadMicroseconds,
+      promiseMs: () => this.#settings.promiseMilliseconds,
+      onPause: (pause) => this.#log.info({ ...pause }, 'a data thread has paused'),
+    });
   }
 
   /** Starts the replication of all shards of this node. Only the replication home does this. */
