@@ -116,6 +116,11 @@ export class RedisCluster implements AsyncDisposable {
     const options = weights.length === 0 ? [] : ['--cluster-weight', ...weights];
     await this.#runClusterCommand('rebalance', '--cluster-use-empty-masters', ...options);
     await this.#untilAgreed();
+    // The tool of Valkey 9.1 reports success even if it leaves slots half moved.
+    const seen = await Promise.all(this.nodes.map(({ port }) => nodesSeenBy(port)));
+    if (seen.flat().some((line) => line.includes(' ['))) {
+      throw new BenchError(`${this.#programs.cli} has not finished moving the slots`);
+    }
   }
 
   /** Sends SIGKILL to the master that owns the slots of this group. */
@@ -231,8 +236,6 @@ export class RedisCluster implements AsyncDisposable {
       'cluster-enabled': 'yes',
       'cluster-config-file': `nodes-${port}.conf`,
       'cluster-node-timeout': this.#nodeTimeoutMs,
-      // Otherwise a master of Valkey becomes a replica with its last slot, and the tool fails.
-      'cluster-allow-replica-migration': 'no',
       'repl-diskless-sync-delay': 0,
     };
     node.child = await startChild({
