@@ -33,6 +33,21 @@ function commit({ engine, connection }: Harness): number {
 describe('the memory of large hashes and sets', function () {
   this.timeout(120_000);
 
+  it('accepts long values in the order of another hash, as a copy or a restore sends them', () => {
+    for (const [count, bytes] of [
+      [360, 1e6],
+      [2_000, 1e6],
+      [20_000, 100_000],
+    ] as const) {
+      const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+      for (let first = 0; first < count; first += 40) addFields(harness, 'h', 40, first, 1);
+      const fields = listOf(parseReply(run(harness, ['HKEYS', 'h']))).slice(0, 60e6 / bytes);
+      const value = 'v'.repeat(bytes);
+      const replies = fields.map((field) => run(harness, ['HSET', 'copy', field, value]));
+      expect([...new Set(replies)], `${count}`).to.deep.equal([':1\r\n']);
+    }
+  });
+
   it('has no page above the longest value, even if a client chooses neighbours', () => {
     const harness = makeHarness({ reservedBytes: 512 << 20, budgetBytes: 400 << 20 });
     for (let first = 0; first < 60_000; first += 3000) addFields(harness, 'h', 3000, first, 1);

@@ -100,7 +100,7 @@ export const engineLimits = {
   /** An element of a collection, or a field with its value. Each change of its page copies it, in about 0.5 ms. */
   collectionBytesMax: 1_048_576,
   /**
-   * A page of a large collection. Only a client that chooses fields with similar hashes reaches this. Longer pages
+   * A page of a large collection. A client reaches this by choosing fields with similar hashes. Longer pages
    * don't fit into batches, snapshots and backups. Smaller: hashes with many long values reach it by chance.
    */
   pageBytesMax: 16_777_216,

@@ -22,6 +22,9 @@ import { clearPage, Collection, collectionAt, mustFitPage, pageAt, pageLength, p
 export const PLACES_END: u64 = 0x100000000;
 /** Pages join if their average length is less than this part of `COLLECTION_PAGE_BYTES`. */
 const JOIN_PARTS: u32 = 4;
+/** A few long elements get a page for each so many bytes, up to this number of pages (`pagesMaxOf`). */
+const SPARSE_PAGE_BYTES: u32 = 16384;
+const SPARSE_PAGES_MAX: u32 = 1024;
 
 /** Whether the pages of a type are those of this file. */
 // @ts-ignore: decorator
@@ -151,8 +154,7 @@ export function balancePages(thread: Thread, collection: usize, type: u32): void
   const width = widthOf(type);
   // A split needs memory, so it waits if there is none.
   state.isShrinking = 0;
-  // Long elements have pages of their own, but not more pages than elements.
-  while (<u64>state.bytes > <u64>state.nextPage * COLLECTION_PAGE_BYTES && state.elements > state.nextPage) {
+  while (pagesFor(state.bytes, state.elements) > state.nextPage) {
     if (thread.heldNewBytes >= BALANCED_BYTES_MAX || !splitPage(thread, collection, width)) return;
   }
   state.isShrinking = 1;
@@ -164,7 +166,7 @@ export function balancePages(thread: Thread, collection: usize, type: u32): void
 function hasShortPages(state: Collection): bool {
   return (
     <u64>state.bytes * JOIN_PARTS < <u64>state.nextPage * COLLECTION_PAGE_BYTES ||
-    <u64>state.elements * JOIN_PARTS < <u64>state.nextPage
+    <u64>pagesMaxOf(state.bytes, state.elements) * JOIN_PARTS < <u64>state.nextPage
   );
 }
 
@@ -262,9 +264,18 @@ function joinPages(thread: Thread, collection: usize): bool {
   return true;
 }
 
-/** Returns how many pages the elements of a new collection need. With 1, it is a small one. */
+/** Returns how many pages these elements need. With 1, a new collection is a small one. */
 export function pagesFor(bytes: u32, elements: u32): u32 {
-  return min<u32>((bytes + COLLECTION_PAGE_BYTES - 1) / COLLECTION_PAGE_BYTES, elements);
+  const pages = <u32>((<u64>bytes + COLLECTION_PAGE_BYTES - 1) / COLLECTION_PAGE_BYTES);
+  return min<u32>(pages, pagesMaxOf(bytes, elements));
+}
+
+/**
+ * Long elements have pages of their own, but a few of them get more pages than that. A copy of another collection
+ * receives them in the order of their places. With few pages, the first ones would exceed `PAGE_BYTES_MAX` together.
+ */
+function pagesMaxOf(bytes: u32, elements: u32): u32 {
+  return elements < 2 ? elements : max<u32>(elements, min<u32>(bytes / SPARSE_PAGE_BYTES, SPARSE_PAGES_MAX));
 }
 
 /** Stores the elements between two addresses in the pages of a new collection. Returns false if there is no memory. */
