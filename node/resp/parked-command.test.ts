@@ -30,7 +30,8 @@ function waitBehindBatch(servingAt: (waitedMs: number) => Serving) {
   command.park(0, ParkReason.Frozen);
   while (error === undefined) {
     nowMs = command.parkedUntilMs;
-    command.giveUp();
+    if (command.hasMoreTime()) command.wake();
+    else command.giveUp();
   }
   return { error, waitedMs: nowMs - startMs };
 }

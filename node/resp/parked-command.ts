@@ -70,18 +70,21 @@ export class ParkedCommand implements Parked {
     this.#owner.retryParked();
   }
 
-  giveUp(): void {
-    const { clock, engine, totals } = this.#context;
+  /** Replicas with slow disks still answer. The writes of the batch wait for them, and so do the next ones. */
+  hasMoreTime(): boolean {
+    const { clock, engine } = this.#context;
     const serving = engine.serving(this.#shard);
     const nowMs = clock.monotonicMs();
-    // Replicas with slow disks still answer. The writes of the batch wait for them, and so do the next ones.
     const isWorking = serving.role === 'leader' && serving.writable && serving.readUntilMs > nowMs;
-    const hasTime = nowMs - this.#sinceMs < serverLimits.slowBatchPatienceMs;
-    if (this.#reason === ParkReason.Frozen && isWorking && hasTime) {
-      this.#renewedMs = nowMs;
-      this.#owner.retryParked();
-      return;
-    }
-    this.#owner.refuseParked(storageError(totals, serving) ?? parkErrors[this.#reason]);
+    const isLate = nowMs - this.#sinceMs >= serverLimits.slowBatchPatienceMs;
+    if (this.#reason !== ParkReason.Frozen || !isWorking || isLate) return false;
+    this.#renewedMs = nowMs;
+    return true;
+  }
+
+  giveUp(): void {
+    const { engine, totals } = this.#context;
+    const error = storageError(totals, engine.serving(this.#shard));
+    this.#owner.refuseParked(error ?? parkErrors[this.#reason]);
   }
 }

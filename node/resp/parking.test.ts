@@ -125,6 +125,15 @@ describe('parking', () => {
     expect(statistics.get('parkTimeouts')).to.equal(1);
   });
 
+  it('counts no time-out for a command that gets more time', async () => {
+    const { parking, change, pass, statistics } = fixture();
+    const who = Object.assign(new Waiter(), { hasMoreTime: () => true });
+    parking.park(who, 3);
+    pass(1000);
+    await change(3);
+    expect([who.woken, who.gaveUp, statistics.get('parkTimeouts')]).to.deep.equal([1, 0, 0]);
+  });
+
   it('leaves it to the leader to refuse writes that wait for replicas', () => {
     const leader = { role: 'leader', epoch: 1, generation: 1, writable: false } as const;
     const usual = patiencePromises({ ...leader, readUntilMs: 1_000, writable: true });

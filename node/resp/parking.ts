@@ -14,6 +14,8 @@ export interface Parked {
   readonly parkedUntilMs: number;
   /** The shard has changed: run the command again. It may park again. */
   wake(): void;
+  /** Called at `parkedUntilMs`. If it returns true, the command runs again instead of giving up. */
+  hasMoreTime?(): boolean;
   /** The command has waited too long: reply with an error. */
   giveUp(): void;
 }
@@ -179,6 +181,10 @@ export class Parking {
 
   #giveUp(who: Parked): void {
     this.#changeCount(-1);
+    if (who.hasMoreTime?.() === true) {
+      who.wake();
+      return;
+    }
     this.#context.statistics.add('parkTimeouts', 1);
     who.giveUp();
   }
