@@ -370,6 +370,21 @@ describe('ACL DRYRUN', () => {
 });
 
 describe('the guard of commands', () => {
+  it('reads a long command with many arguments in linear time, for every user', async () => {
+    await using served = await serveAny(1, { users });
+    const fields = Array.from({ length: 8_100 }, (_, index) => `${index}`);
+    for (const port of [served.ports[0], served.nodes[0]?.port]) {
+      for (const name of ['reader', 'app', 'default']) {
+        await using client = await RawClient.connect(port ?? 0);
+        await client.expect(['AUTH', name, `${name}-secret`], '+OK\r\n');
+        for (const bytes of [270_000, 1_000_000]) {
+          const reply = await runCommand(client, 'HMGET', '{app}1', 'b'.repeat(bytes), ...fields);
+          expect(reply).to.have.length(fields.length + 1);
+        }
+      }
+    }
+  }).timeout(20_000);
+
   it('refuses frames that the engine would read differently', () =>
     withClient(
       async (client, { port }) => {

@@ -141,7 +141,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.#runner.arrivedMs === 0) this.#runner.arrivedMs = monotonicMs;
   }
 
-  #handleInput(chunk: Uint8Array): void {
+  /** `isRest`: the chunk was divided already. `needed` is only a minimum, so it could be divided for each byte. */
+  #handleInput(chunk: Uint8Array, isRest = false): void {
     const { engine, received } = this.#context;
     const held = this.#held;
     const total = held.length + chunk.length;
@@ -151,12 +152,12 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       if (!this.client.readsWhileWaiting(total)) this.#socket.pause();
       this.#hold(chunk);
     } else if (total < this.#runner.needed || total > engine.input.length) {
-      const missing = this.#runner.needed - held.length;
+      const missing = isRest ? 0 : this.#runner.needed - held.length;
       // A long command reserves room for itself only. The bytes after it wait until it has run.
       if (missing > 0 && missing < chunk.length && held.reserve(missing, this.#runner.needed)) {
         this.#hold(chunk.subarray(0, missing));
         this.advance();
-        this.#handleInput(chunk.subarray(missing));
+        this.#handleInput(chunk.subarray(missing), true);
       } else if (this.#hold(chunk)) {
         this.advance();
       }

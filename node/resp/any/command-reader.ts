@@ -15,6 +15,8 @@ const invalid = -1;
 const incomplete = -2;
 /** Longer numbers are never valid in a frame. */
 const digitsMax = 10;
+/** An empty argument, with its length and both line ends. */
+const argumentBytesMin = 6;
 const { argumentsMax, commandArgumentsMax } = engineLimits;
 
 /** Reads one command after the other. The fields describe the last one. */
@@ -50,13 +52,11 @@ export class CommandReader {
     for (let index = 0; index < count; index++) {
       const argumentLength = this.#readNumber(dollar);
       const from = this.#at;
-      if (argumentLength < 0) {
-        return this.#fail(start, argumentLength === incomplete ? length + 1 : 0);
-      }
-      if (from + argumentLength + 2 > length) {
-        return this.#fail(start, from + argumentLength + 2);
-      }
-      this.#at = from + argumentLength + 2;
+      if (argumentLength === invalid) return this.#fail(start, 0);
+      const end = argumentLength === incomplete ? length + 1 : from + argumentLength + 2;
+      // The later arguments count, too. Otherwise a slow client could have each byte read all earlier ones again.
+      if (end > length) return this.#fail(start, end + (count - 1 - index) * argumentBytesMin);
+      this.#at = end;
       if (index >= commandArgumentsMax) continue;
       bounds[2 * index] = from;
       bounds[2 * index + 1] = from + argumentLength;
