@@ -85,6 +85,9 @@ describe('a client that waits for elements', () => {
     served.lead(0, undefined);
     client.command('BLPOP', 'k', '0').socket.end();
     expect(await client.rest()).to.match(/^-CLUSTERDOWN /);
+    await using flusher = await RawClient.connect(served.ports[0] ?? 0);
+    flusher.command('FLUSHDB').socket.end();
+    expect(await flusher.rest()).to.match(/^-CLUSTERDOWN /);
   });
 
   it('gets the reply to an attempt that runs when its node ends', async () => {

@@ -211,6 +211,11 @@ export const serverLimits = {
    * a failover costs more work.
    */
   forwardRetryMs: 10,
+  /**
+   * For this time, a write is still repeated if its client has closed its side of the connection. Longer: it can
+   * overwrite a newer write of a client with a short time-out. Shorter: a hand-over fails the commands of `nc`.
+   */
+  abandonedWriteMs: 100,
   /** Requests that are sent again at the same time: about 1 ms of work. */
   forwardRetriesMax: 500,
   /**

@@ -359,7 +359,11 @@ export class AnyRunner extends CommandRunner {
     const router = this.#router;
     const { protocol, database } = client;
     const { services } = router;
-    const call = { words, protocol, database, router, services, isGone: () => owner.isClosed };
+    const call = {
+      ...{ words, protocol, database, router, services },
+      isGone: () => owner.isClosed,
+      hasLeft: () => client.hasLeft,
+    };
     void command(call).then((replies) => this.#deliverOwn(replies, running));
   }
 

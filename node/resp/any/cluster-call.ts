@@ -1,6 +1,6 @@
 /** The call of a command that covers the whole cluster, and how it asks other nodes. */
 import type { SlotRange } from '@r-db/proto/slots.ts';
-import type { ServerCommand } from '../commands/command.ts';
+import { type ServerCommand, word } from '../commands/command.ts';
 import type { Services } from '../resp-context.ts';
 import { Reply } from '../resp-reply.ts';
 import { encodeCommand } from './encode-command.ts';
@@ -15,6 +15,8 @@ export interface ClusterCall {
   readonly router: RequestRouter;
   readonly services: Services;
   readonly isGone: () => boolean;
+  /** Whether the client has closed its side of the connection. */
+  readonly hasLeft: () => boolean;
 }
 
 /** The part of a call that questions to other nodes need. */
@@ -31,7 +33,8 @@ export function askShard(
   slots: SlotRange,
   command: Uint8Array,
 ): Promise<Uint8Array> {
-  return sendCommand(call, command, slots);
+  const isFlush = word(call.words[0]).startsWith('FLUSH');
+  return sendCommand(call, command, { ...slots, isFlush }, call.hasLeft);
 }
 
 /**
@@ -62,13 +65,17 @@ export async function askOtherNodesByName(
 function sendCommand(
   { protocol, database, router, isGone }: NodeCall,
   command: Uint8Array,
-  target: Pick<ClientRequest, 'firstSlot' | 'lastSlot' | 'node'>,
+  target: Pick<ClientRequest, 'firstSlot' | 'lastSlot' | 'node' | 'isFlush'>,
+  hasLeft = (): boolean => false,
 ): Promise<Uint8Array> {
   return new Promise((resolve) => {
     router.send({
       ...{ ...target, protocol, database, count: 1, writes: false, commands: command },
       get isGone() {
         return isGone();
+      },
+      get hasLeft() {
+        return hasLeft();
       },
       onReplies: (replies) => {
         router.release(replies.length);

@@ -62,6 +62,37 @@ describe('a write that is sent to its leader several times', () => {
   });
 });
 
+describe('a write whose client has left', () => {
+  /** Returns the reply if the first leader is lost after a while. */
+  async function replyAfterLoss(given: Partial<ClientRequest>, lostAfterMs: number) {
+    let attempts = 0;
+    const executor: Pick<RequestExecutor, 'execute'> = {
+      execute: (_, requester) => {
+        if (attempts++ > 0) return requester.onAnswer('executed', Buffer.from('+OK\r\n'));
+        laterMs += lostAfterMs;
+        return requester.onAnswer('unknown', new Uint8Array(0));
+      },
+    };
+    const router = makeRouter({ executor: executor as RequestExecutor, network: undefined });
+    const replies = await new Promise<Uint8Array>((resolve) => {
+      router.send({ ...request, writes: false, hasLeft: true, ...given, onReplies: resolve });
+    });
+    return Buffer.from(replies).toString().split(/[ \r]/)[0];
+  }
+
+  it('is not repeated after a failover, because a newer one can have come first', async () => {
+    expect(await replyAfterLoss({ writes: true }, 1_000)).to.equal('-UNKNOWN');
+    expect(await replyAfterLoss({ isFlush: true }, 1_000)).to.equal('-UNKNOWN');
+  });
+
+  it('differs from a read, from the write of a client that waits, and from a hand-over', async () => {
+    expect(await replyAfterLoss({}, 1_000)).to.equal('+OK');
+    expect(await replyAfterLoss({ writes: true, hasLeft: false }, 1_000)).to.equal('+OK');
+    // The clock goes back, so that a busy machine can't make this a long time.
+    expect(await replyAfterLoss({ writes: true }, -5_000)).to.equal('+OK');
+  });
+});
+
 describe('a transaction', () => {
   it('is repeated if its leader has changed between MULTI and EXEC', async () => {
     const done = '+OK\r\n+QUEUED\r\n*1\r\n*0\r\n';

@@ -57,6 +57,8 @@ export interface ClientRequest {
   readonly keys?: readonly string[] | undefined;
   /** Whether a command writes. */
   readonly writes: boolean;
+  /** The command removes all keys. It has no request ID, so `writes` is false. */
+  readonly isFlush?: boolean;
   /** The commands are one transaction, from MULTI to EXEC. */
   readonly isTransaction?: boolean;
   /** The client wants a redirect if another node leads the slots. */
@@ -102,6 +104,9 @@ export interface RouterOptions {
 }
 
 const nothing = new Uint8Array(0);
+
+const isAbandonedWrite = ({ writes, isFlush, hasLeft }: ClientRequest): boolean =>
+  (writes || isFlush === true) && hasLeft === true;
 
 export class RequestRouter implements Forwarding {
   readonly services: Services;
@@ -198,7 +203,7 @@ export class RequestRouter implements Forwarding {
       this.#end(routed, nothing);
       return;
     }
-    if (connection === undefined && routed.request.writes && routed.request.hasLeft === true) {
+    if (connection === undefined && isAbandonedWrite(routed.request)) {
       this.#giveUp(routed);
       return;
     }
@@ -243,10 +248,18 @@ export class RequestRouter implements Forwarding {
     for (const routed of waiting) {
       // Nobody expects the effect of this command any more, and later ones can have replaced it.
       if (routed.isGone) this.#end(routed, nothing);
+      else if (this.#isOutdated(routed)) this.#giveUp(routed);
       else if (routed.replyBytes > 0 && !this.#hasRoom(routed.replyBytes, routed.request)) {
         this.#retry(routed);
       } else this.#route(routed);
     }
+  }
+
+  /** The client has given up, and may have sent a newer write to another node. */
+  #isOutdated({ request, replyBytes, sinceMs }: RoutedRequest): boolean {
+    const ageMs = this.services.clock.monotonicMs() - sinceMs;
+    // A request with replies was executed already.
+    return isAbandonedWrite(request) && replyBytes === 0 && ageMs > serverLimits.abandonedWriteMs;
   }
 
   /** Handles the result of one attempt. */
