@@ -67,6 +67,13 @@ describe('many scripts in a transaction', () => {
     }
   });
 
+  it('are refused if they nest more loops than Lua allows', () => {
+    const nest = (loops: number) =>
+      `${'for i=1,1 do '.repeat(loops)}${'end '.repeat(loops)}return 1`;
+    expect(run(makeScripted(), ['EVAL', nest(50), '0'])).to.equal(':1\r\n');
+    expect(run(makeScripted(), ['EVAL', nest(51), '0'])).to.match(/more than 200 local variables/);
+  });
+
   it('count their work if they end without memory', () => {
     const words = ['EVAL_RO', 'for i = 1, 1e6 do end return ("x"):rep(3e6)', '1', '{t}a'];
     expect(repeatInTransaction(makeScripted(), 5, words)).to.match(tooLong);

@@ -215,13 +215,19 @@ export class StatementCompiler extends ExpressionCompiler {
     this.expectEnd('end', 'for', line);
   }
 
+  /** As in Lua, the state of a loop counts as three local variables. This limits nested loops, which V8 compiles slowly. */
+  #openForBlock(): void {
+    this.scope.openBlock();
+    for (const name of ['(for index)', '(for limit)', '(for step)']) this.scope.declare(name, '');
+  }
+
   #numericFor(name: string): void {
     const start = this.single(this.expression());
     this.expect(',');
     const limit = this.single(this.expression());
     const change = this.accept(',') ? this.single(this.expression()) : '1';
     this.expect('do');
-    this.scope.openBlock();
+    this.#openForBlock();
     const [at, end, by] = [this.newVariable(), this.newVariable(), this.newVariable()];
     const test = change === '1' ? `${at}<=${end}` : `${by}>0?${at}<=${end}:${at}>=${end}`;
     this.#code +=
@@ -233,7 +239,7 @@ export class StatementCompiler extends ExpressionCompiler {
   #genericFor(names: readonly string[]): void {
     const values = this.list(this.expressions());
     this.expect('do');
-    this.scope.openBlock();
+    this.#openForBlock();
     const [next, state, control, result] = Array.from({ length: 4 }, () => this.newVariable());
     const [first = '', ...others] = names.map((name) => this.#declare(name));
     const rest = others.map(
