@@ -153,6 +153,27 @@ describe('streams', () => {
     expectNoLeak(harness);
   });
 
+  for (const bytes of [1_050, 1_400, 2_100, 3_000]) {
+    it(`hold 15 MiB in entries of ${bytes} bytes, also after DUMP and RESTORE`, () => {
+      const harness = makeHarness({
+        reservedBytes: 256 << 20,
+        budgetBytes: 200 << 20,
+        valueBytesMax: 64 << 20,
+      });
+      const count = Math.ceil((15 << 20) / bytes);
+      const value = 'x'.repeat(bytes);
+      for (let id = 1; id <= count; id++) run(harness, ['XADD', 's', `${id}-0`, 'f', value]);
+      expect(lengthOf(harness)).to.equal(count);
+      expect(run(harness, ['XDEL', 's', `${count - 1}-0`, `${count - 2}-0`])).to.equal(':2\r\n');
+      const last = run(harness, ['XREVRANGE', 's', '+', '-', 'COUNT', '5']);
+      expect(last).to.include(`${count - 3}-0`);
+      const dump = run(harness, ['DUMP', 's']);
+      const payload = dump.slice(dump.indexOf('\n') + 1, -2);
+      expect(run(harness, ['RESTORE', 's', '0', payload, 'REPLACE'])).to.equal('+OK\r\n');
+      expect(run(harness, ['XREVRANGE', 's', '+', '-', 'COUNT', '5'])).to.equal(last);
+    }).timeout(30_000);
+  }
+
   it('return a part of many entries, or need a COUNT', () => {
     const harness = makeHarness();
     const fields = Array.from({ length: 8000 }, () => '1');

@@ -3,7 +3,6 @@ import {
   CHANGE_TRIMMED_ADDITION,
   COLLECTION_BYTES_MAX,
   STREAM_SEGMENT_BYTES_MAX,
-  STREAM_SEGMENT_ENTRIES_MAX,
   STREAM_SEGMENTS_MAX,
 } from '../generated/constants';
 import { Thread } from '../arena-layout';
@@ -35,6 +34,7 @@ import {
   segmentAt,
   segmentBytes,
   segmentStart,
+  opensSegment,
 } from './stream-entries';
 import { isLower, StreamId } from './stream-id';
 import { planCut, StreamCut } from './trim-stream';
@@ -81,8 +81,8 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   let base = id.ms;
   if (!opens) {
     const last = segmentAt(target.end, segments - 1);
-    const wanted = integerItemBytes(<i64>(id.ms - last.ms)) + idBytes + <u32>fieldBytes + segmentBytes(target, segments - 1);
-    opens = last.entries >= STREAM_SEGMENT_ENTRIES_MAX || wanted > STREAM_SEGMENT_BYTES_MAX;
+    const added = integerItemBytes(<i64>(id.ms - last.ms)) + idBytes + <u32>fieldBytes;
+    opens = opensSegment(segments, last, segmentBytes(target, segments - 1), added);
     if (!opens) base = last.ms;
   }
   const cut = planCut(thread, target, id, opens);

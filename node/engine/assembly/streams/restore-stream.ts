@@ -8,11 +8,7 @@
  *
  * The second step stores it.
  */
-import {
-  STREAM_SEGMENT_BYTES_MAX,
-  STREAM_SEGMENT_ENTRIES_MAX,
-  STREAM_SEGMENTS_MAX,
-} from '../generated/constants';
+import { STREAM_SEGMENTS_MAX } from '../generated/constants';
 import { header, Thread } from '../arena-layout';
 import { buildPage, makeLarge, pageFits, storePageWithExpiry, Target } from '../collections/collection-access';
 import { integerItemBytes, integerOfItem, isIntegerItem, writeIntegerItem } from '../collections/page';
@@ -38,6 +34,7 @@ import {
   Segment,
   SEGMENT_BYTES,
   StreamHead,
+  opensSegment,
 } from './stream-entries';
 import { isLower } from './stream-id';
 
@@ -231,10 +228,10 @@ function addEntry(writer: Writer, reading: Reading, start: usize, ms: u64, seq: 
   let segment = changetype<Segment>(reading.segment);
   let at = start;
   const seqBytes = integerItemBytes(<i64>seq);
-  let opens = reading.segment == 0 || segment.entries >= STREAM_SEGMENT_ENTRIES_MAX;
+  let opens = reading.segment == 0;
   if (!opens) {
     const bytes = integerItemBytes(<i64>(ms - segment.ms)) + seqBytes + fieldBytes;
-    opens = segment.page + bytes > STREAM_SEGMENT_BYTES_MAX;
+    opens = opensSegment(reading.segments, segment, segment.page, bytes);
   }
   if (opens) {
     reading.segments++;
