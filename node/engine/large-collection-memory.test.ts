@@ -48,6 +48,23 @@ describe('the memory of large hashes and sets', function () {
     }
   });
 
+  it('is not rewritten as a whole by one short command', () => {
+    const harness = makeHarness({
+      reservedBytes: 512 << 20,
+      budgetBytes: 400 << 20,
+      valueBytesMax: 16 << 20,
+    });
+    const fields = Array.from({ length: 100 }, (_, index) => `f${index}`);
+    for (const field of fields) run(harness, ['HSET', 'h', field, 'v'.repeat(1e6)]);
+    const expire = (some: readonly string[]) =>
+      run(harness, ['HEXPIRE', 'h', '100', 'FIELDS', `${some.length}`, ...some]);
+    expect(expire(fields)).to.match(/^-ERR the command would rewrite too many/);
+    expect(run(harness, ['HTTL', 'h', 'FIELDS', '2', 'f0', 'f99'])).to.equal(
+      '*2\r\n:-1\r\n:-1\r\n',
+    );
+    expect(expire(fields.slice(0, 20))).to.match(/^\*20\r\n/);
+  });
+
   it('has no page above the longest value, even if a client chooses neighbours', () => {
     const harness = makeHarness({ reservedBytes: 512 << 20, budgetBytes: 400 << 20 });
     for (let first = 0; first < 60_000; first += 3000) addFields(harness, 'h', 3000, first, 1);

@@ -105,6 +105,11 @@ export const engineLimits = {
    */
   pageBytesMax: 16_777_216,
   /**
+   * Pages that one command writes, in addition to the longest value. A short command can change many long pages, and
+   * they are in one batch. It must exceed `balancedBytesMax` by a page.
+   */
+  rewrittenBytesMax: 50_331_648,
+  /**
    * Entries and bytes of a segment of a stream. A command walks through a whole segment to find an entry. These are the
    * defaults of Redis (`stream-node-max-entries` and `stream-node-max-bytes`).
    */

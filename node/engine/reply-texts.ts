@@ -131,6 +131,8 @@ export const messages = {
   BAD_DATA: '-ERR Bad data format\r\n',
   LONG_READ: `-ERR the elements have more than ${Math.floor((engineLimits.readPagesMax * engineLimits.collectionPageBytes) / 1_000_000)} MB together, which is too long for one reply: use HSCAN or SSCAN\r\n`,
   LONG_PAGE: `-ERR elements with similar hashes may have at most ${engineLimits.pageBytesMax} bytes together: use strings for long values\r\n`,
+  MANY_PAGES:
+    '-ERR the command would rewrite too many long elements, and was undone: name fewer of them at once\r\n',
   LONG_ELEMENT: `-ERR an element, or a field with its value, may have at most ${engineLimits.collectionBytesMax} bytes: use a string for a longer value\r\n`,
   LONG_COPY: `-ERR COPY makes at most ${engineLimits.copiedPagesMax} records, and this key has more, as each long element is one: copy its elements with several commands\r\n`,
   LONG_LIST: `-ERR a command may use at most ${engineLimits.listedElementsMax} elements, or ${engineLimits.listedElementsMax / 2} with values or scores, and ${engineLimits.listedBytesMax} bytes at once: use several commands, for example with LRANGE, HSCAN, SSCAN or ZSCAN\r\n`,

@@ -96,6 +96,8 @@ export const KIND_BUFFERS: i32 = 2;
 export const REFUSED_FORMAT: u32 = 1;
 /** A page would become too long (collections/page-records.ts). */
 export const REFUSED_PAGE: u32 = 2;
+/** The pages of one command would be too long together. */
+export const REFUSED_PAGES: u32 = 3;
 
 /**
  * The private state of a thread. Only this thread writes it. Others read its statistics without a

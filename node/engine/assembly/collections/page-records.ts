@@ -12,8 +12,8 @@
  * Each write of a collection also replaces its head, so the version of the key changes. If a head leaves the index, its
  * pages become garbage (purge.ts).
  */
-import { PAGE_BYTES_MAX } from '../generated/constants';
-import { collectionMemory, REFUSED_PAGE, Thread } from '../arena-layout';
+import { PAGE_BYTES_MAX, REWRITTEN_BYTES_MAX } from '../generated/constants';
+import { collectionMemory, header, REFUSED_PAGE, REFUSED_PAGES, Thread } from '../arena-layout';
 import { mayTakeMemory } from '../gate';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
@@ -240,6 +240,16 @@ export function putBuiltPage(collection: usize, page: u32, built: usize, length:
   return record != 0 && storePageRecord(collection, record, must);
 }
 
+/** Whether followers can receive a new page together with the others of its command. If not, notes the reason. */
+function fitsBatch(thread: Thread, record: usize): bool {
+  if (formOf(record) != FORM_POINTER) return true;
+  const length = storedLength(record);
+  if (length > PAGE_BYTES_MAX) thread.refusal = REFUSED_PAGE;
+  else if (thread.heldNewBytes + length > header().valueBytesMax + REWRITTEN_BYTES_MAX) thread.refusal = REFUSED_PAGES;
+  else return true;
+  return false;
+}
+
 /** Stores a record for the page of the last look-up. */
 export function storePageRecord(collection: usize, record: usize, must: bool): bool {
   const state = collectionAt(collection);
@@ -250,9 +260,7 @@ export function storePageRecord(collection: usize, record: usize, must: bool): b
   const sequence = state.sequence;
   setType(record, TYPE_PAGE);
   setVersion(record, sequence);
-  const isTooLong = storedLength(record) > PAGE_BYTES_MAX;
-  if (isTooLong) thread.refusal = REFUSED_PAGE;
-  const admitted = !isTooLong && (must || mayTakeMemory(shard));
+  const admitted = fitsBatch(thread, record) && (must || mayTakeMemory(shard));
   state.slotEntries = NOTHING;
   if (admitted && changeReference(thread, shard, cell, state.hash, before, record, sequence, must, state.slot)) {
     return true;

@@ -24,6 +24,8 @@ import {
   MESSAGE_NO_REPLICAS_LENGTH,
   MESSAGE_LONG_PAGE,
   MESSAGE_LONG_PAGE_LENGTH,
+  MESSAGE_MANY_PAGES,
+  MESSAGE_MANY_PAGES_LENGTH,
   MESSAGE_OLD_NODES,
   MESSAGE_OLD_NODES_LENGTH,
   MESSAGE_OUT_OF_MEMORY,
@@ -54,7 +56,7 @@ import {
   parkReasonOf,
   TOO_FEW_REPLICAS,
 } from '../gate';
-import { header, REFUSED_FORMAT, REFUSED_PAGE, textScratch, Thread } from '../arena-layout';
+import { header, REFUSED_FORMAT, REFUSED_PAGE, REFUSED_PAGES, textScratch, Thread } from '../arena-layout';
 import { hashKey, slotOf } from '../memory/hash';
 import { keyBytesOf } from '../memory/key-length';
 import { writeUnsigned } from '../resp/numbers';
@@ -117,6 +119,7 @@ export function failOutOfMemory(thread: Thread): i32 {
   thread.refusal = 0;
   if (refusal == REFUSED_FORMAT) return fail(thread, MESSAGE_OLD_NODES, MESSAGE_OLD_NODES_LENGTH);
   if (refusal == REFUSED_PAGE) return fail(thread, MESSAGE_LONG_PAGE, MESSAGE_LONG_PAGE_LENGTH);
+  if (refusal == REFUSED_PAGES) return fail(thread, MESSAGE_MANY_PAGES, MESSAGE_MANY_PAGES_LENGTH);
   if (awaitsEviction()) {
     thread.shardAddress = addressOfShard(shardOfCell(cellOfSlot(thread.slot)));
     thread.reason = PARK_MEMORY;
