@@ -386,7 +386,7 @@ export const reasons = {
     PasswordInvalid: {
       status: false,
       meaning:
-        'A user has no valid password, because its Secret is missing or invalid. Running nodes keep its last one.',
+        'A user has no valid password, because its Secret is missing or invalid. Running nodes keep its last one, so the operator replaces no pod.',
       action: 'Correct the Secret that the message names.',
     },
     NotEnoughRoom: {
@@ -446,7 +446,7 @@ export const reasons = {
       status: false,
       meaning: 'The cluster lacks keys of the backup.',
       action:
-        'The logs of the Job have the cause. If the cluster has keys that you need, remove `spec.restoreFrom`. Otherwise correct the cause, delete the cluster, and create it again.',
+        'The logs of the Job have the cause. If the cluster has keys that you need, remove `spec.restoreFrom`. Otherwise correct the cause, delete the cluster, and create it again. If memory was full, raise `spec.nodes` first.',
     },
   },
   ExternallyReachable: {

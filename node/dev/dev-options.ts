@@ -39,6 +39,7 @@ export const usage = `npm start -- [options]: a cluster of r_db on this machine,
   --threads N      data threads of each node, 1 to 64 (1)
   --replication-factor N   copies of every shard, 1 to 5 (3, or as many as there are nodes)
   --total-loss W   Reset: a node that died starts again, empty (default). Hold: its shards stay away
+                   If all copies on several nodes die at once, start the cluster again
   --password W     password that clients must send (none)
   --when-full W    what happens to writes when memory is full: Refuse (default), EvictLRU, EvictLFU or EvictTTL
   --transactions W PerSlot: MULTI can use keys in several slots, with one transaction for each slot (OneSlot)

@@ -98,6 +98,21 @@ describe('passwords of a cluster', () => {
     expect(world.condition('ConfigurationValid')?.message).to.contain('has no key password');
   });
 
+  it('keep all pods while one is missing, because new pods would lock its user out', async () => {
+    putSecret('app-redis', { password: 'eA==' });
+    world.create({ replicationFactor: 3, users: [app] });
+    await world.settle();
+    const listPods = () => world.list(resourceTypes.Pod).map(({ metadata }) => metadata.uid);
+    const before = listPods();
+    world.editSpec({ users: [{ ...app, passwordSecret: { name: 'typo', key: 'password' } }] });
+    await world.settle();
+    expect(listPods()).to.deep.equal(before);
+    expect(world.condition('Progressing')?.message).to.include('all users have valid passwords');
+    putSecret('typo', { password: 'eA==' });
+    await world.settle();
+    expect(listPods()).not.to.include.members(before.slice(0, 1));
+  });
+
   it('can be generated once, for the user default', async () => {
     world.create({ authentication: 'Password' });
     await world.settle();

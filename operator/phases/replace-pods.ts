@@ -37,6 +37,8 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const { pod, name } = findings.replacement.node;
   const { uid, resourceVersion } = pod?.metadata ?? {};
   if (pod === undefined || uid === undefined || resourceVersion === undefined) return;
+  // Only running nodes still have these passwords.
+  if (findings.passwordProblems.length > 0) return;
   // The nodes that stay must be able to take over its shards.
   if (findCutOffNodes(context).some((node) => node !== name)) return;
   const mustSurvive = !accepted && findings.replacement.isOnlyStored !== true;

@@ -92,6 +92,9 @@ export function replacementText({ findings }: Context): string {
     return `Nodes to replace: ${namesText(outdated)}; the data of ${node.name} moves to other nodes first`;
   }
   const outdated = replacement.kind === 'done' ? [] : replacement.outdated;
+  if (findings.passwordProblems.length > 0) {
+    return `Nodes to replace: ${namesText(outdated)}; waiting until all users have valid passwords`;
+  }
   const underReplicated = replacement.kind === 'wait' ? replacement.underReplicated : [];
   const waits =
     underReplicated.length === 0
