@@ -77,7 +77,7 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   if (fieldBytes > COLLECTION_BYTES_MAX) return failLongStream(thread);
   const segments: u32 = target.record == 0 ? 0 : headAt(target.end).segments;
   const idBytes = integerItemBytes(<i64>id.seq);
-  let opens = segments == 0;
+  let opens: bool = segments == 0;
   let base = id.ms;
   if (!opens) {
     const last = segmentAt(target.end, segments - 1);

@@ -228,7 +228,7 @@ function addEntry(writer: Writer, reading: Reading, start: usize, ms: u64, seq: 
   let segment = changetype<Segment>(reading.segment);
   let at = start;
   const seqBytes = integerItemBytes(<i64>seq);
-  let opens = reading.segment == 0;
+  let opens: bool = reading.segment == 0;
   if (!opens) {
     const bytes = integerItemBytes(<i64>(ms - segment.ms)) + seqBytes + fieldBytes;
     opens = opensSegment(reading.segments, segment, segment.page, bytes);
