@@ -10,8 +10,10 @@
  * | bytes of incomplete and waiting commands | `held-input.ts`, `roomless-command.ts` |
  * | clients that send a command too slowly | `slow-senders.ts` |
  */
+
 import type { Socket } from 'node:net';
 import type { Outcome } from '../replication/batches.ts';
+import { serverLimits } from '../runtime/limits.ts';
 import type { ByteSocket, SocketListener } from '../sockets/byte-socket.ts';
 import { openSocket } from '../sockets/open-socket.ts';
 import { AnyRunner } from './any/any-runner.ts';
@@ -141,8 +143,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.#runner.arrivedMs === 0) this.#runner.arrivedMs = monotonicMs;
   }
 
-  /** `isRest`: the chunk was divided already. `needed` is only a minimum, so it could be divided for each byte. */
-  #handleInput(chunk: Uint8Array, isRest = false): void {
+  /** `cuts`: how often the chunk was divided. `needed` is only a minimum, so this could happen for each byte. */
+  #handleInput(chunk: Uint8Array, cuts = 0): void {
     const { engine, received } = this.#context;
     const held = this.#held;
     const total = held.length + chunk.length;
@@ -152,12 +154,12 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       if (!this.client.readsWhileWaiting(total)) this.#socket.pause();
       this.#hold(chunk);
     } else if (total < this.#runner.needed || total > engine.input.length) {
-      const missing = isRest ? 0 : this.#runner.needed - held.length;
+      const missing = cuts < serverLimits.chunkCutsMax ? this.#runner.needed - held.length : 0;
       // A long command reserves room for itself only. The bytes after it wait until it has run.
       if (missing > 0 && missing < chunk.length && held.reserve(missing, this.#runner.needed)) {
         this.#hold(chunk.subarray(0, missing));
         this.advance();
-        this.#handleInput(chunk.subarray(missing), true);
+        this.#handleInput(chunk.subarray(missing), cuts + 1);
       } else if (this.#hold(chunk)) {
         this.advance();
       }

@@ -37,6 +37,11 @@ export const serverLimits = {
   heldLocalBytesMax: 16 * kibibyte,
   /** A long command gets room for its announced length only after this many bytes have arrived. */
   heldFirstBytes: mebibyte,
+  /**
+   * How often one chunk is divided to find the end of a long command. Fewer: options behind a long value make its
+   * buffer grow further. More: a command with many arguments is read more often.
+   */
+  chunkCutsMax: 16,
   /** How long a command waits for room before it is refused. Longer: clients time out first. */
   roomPatienceMs: 10_000,
   /**
