@@ -110,11 +110,22 @@ export const engineLimits = {
    */
   rewrittenBytesMax: 50_331_648,
   /**
+   * A collection with a few long elements has one page for this many bytes, up to this number of pages. Fewer pages:
+   * a copy in the order of HSCAN reaches `pageBytesMax`. More: random elements take longer to find.
+   */
+  sparsePageBytes: 16_384,
+  sparsePagesMax: 1024,
+  /**
    * Entries and bytes of a segment of a stream. A command walks through a whole segment to find an entry. These are the
    * defaults of Redis (`stream-node-max-entries` and `stream-node-max-bytes`).
    */
   streamSegmentEntriesMax: 100,
   streamSegmentBytesMax: 4096,
+  /**
+   * Segments that end where Redis ends its nodes, so that `MAXLEN ~` trims short streams alike. They can be half empty.
+   * More: a stream is full earlier.
+   */
+  streamExactSegmentsMax: 64,
   /**
    * Segments of a stream: about 400,000 entries or 16 MiB. A new entry copies a list of all segments, in about 10 µs, and
    * XTRIM removes them all in 4 ms.

@@ -340,6 +340,8 @@ export const serverLimits = {
   elementCheckMs: 5,
   /** A command that waits for elements runs again after this time, because its shard can have another leader. */
   elementRetryMs: 500,
+  /** The part of its key that a waiting client keeps, to find rivals. Keys with the same beginning cause needless attempts. */
+  queueNameBytesMax: 128,
   /**
    * Total length of the arguments of a command in JavaScript, which copies and decodes them. Enough
    * for the longest key and a pattern.

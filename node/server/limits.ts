@@ -6,6 +6,10 @@
 const mebibyte = 1024 * 1024;
 
 export const processLimits = {
+  /** A data thread logs its pauses from this part of a promise on. */
+  loggedPauseShare: 0.5,
+  /** How often it looks for a pause. Longer: the logged figures include more of the time before the pause. */
+  pauseCheckMs: 100,
   /**
    * Young generation of a data thread's heap. Under load, V8 lets it grow to several times this
    * size and keeps the memory. With a million keys, that costs 20 bytes for each key. Smaller: more

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { checkMs, makePauseCheck, type Pause } from './pause-watch.ts';
+import { processLimits } from './limits.ts';
+import { makePauseCheck, type Pause } from './pause-watch.ts';
 
 describe('the watch for pauses', () => {
   it('reports each pause of half a promise, with the processor time that it took', () => {
@@ -18,7 +19,7 @@ describe('the watch for pauses', () => {
       [0, 90],
       [500, 480],
     ] as const) {
-      clock.nowMs += checkMs + pauseMs;
+      clock.nowMs += processLimits.pauseCheckMs + pauseMs;
       clock.cpuMs += cpuMs;
       check();
     }

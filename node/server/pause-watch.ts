@@ -1,4 +1,5 @@
 /** Explains failovers without a dead node: a data thread that pauses for a whole promise loses its shards. */
+import { processLimits } from './limits.ts';
 
 /** A time in which the event loop of a thread didn't turn. */
 export interface Pause {
@@ -14,25 +15,22 @@ export interface PauseWatchOptions {
   readonly onPause: (pause: Pause) => void;
 }
 
-/** Pauses from this part of a promise on are reported. */
-const reportedShare = 0.5;
-/** Longer: the reported figures include more of the time before the pause. */
-export const checkMs = 100;
+const { loggedPauseShare, pauseCheckMs } = processLimits;
 
-/** Returns a function to call every `checkMs`. */
+/** Returns a function to call every `pauseCheckMs`. */
 export function makePauseCheck(options: PauseWatchOptions): () => void {
   const { monotonicMs, cpuMicroseconds, promiseMs, onPause } = options;
   let before = { atMs: monotonicMs(), cpuMs: cpuMicroseconds() / 1000 };
   return () => {
     const now = { atMs: monotonicMs(), cpuMs: cpuMicroseconds() / 1000 };
-    const pauseMs = Math.round(now.atMs - before.atMs - checkMs);
+    const pauseMs = Math.round(now.atMs - before.atMs - pauseCheckMs);
     const cpuMs = Math.round(now.cpuMs - before.cpuMs);
     before = now;
-    if (pauseMs >= promiseMs() * reportedShare) onPause({ pauseMs, cpuMs });
+    if (pauseMs >= promiseMs() * loggedPauseShare) onPause({ pauseMs, cpuMs });
   };
 }
 
 /** Watches this thread until it ends. */
 export function watchPauses(options: PauseWatchOptions): void {
-  setInterval(makePauseCheck(options), checkMs).unref();
+  setInterval(makePauseCheck(options), pauseCheckMs).unref();
 }

@@ -1,5 +1,6 @@
 /**
- * The gate decides whether a command can run on a shard. No other file decides this. The gate
+ * The gate decides whether a command can run on a shard. Only resp/commands/when-leading.ts adds
+ * a check, for commands that JavaScript answers from statistics. The gate
  * returns MAY_RUN or a reason for the refusal. Redis commands (commands/command-access.ts) and typed
  * operations (typed-operations.ts) turn the reason into a reply. Runs of plain commands, scans and sweeps
  * call the same functions.

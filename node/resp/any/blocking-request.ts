@@ -4,6 +4,7 @@
  */
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { blockMilliseconds, keysBehindStreams } from '../../engine/command-table/stream-keys.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
@@ -34,12 +35,9 @@ export function queueOf(
   database: number,
 ): string | undefined {
   if (row.routingKey === keysBehindStreams) return undefined;
-  const key = reader.argument(reader.keyPosition(row)).subarray(0, queueNameBytesMax);
+  const key = reader.argument(reader.keyPosition(row)).subarray(0, serverLimits.queueNameBytesMax);
   return `${database} ${Buffer.from(key).toString('latin1')}`;
 }
-
-/** Longer keys with the same beginning only cause needless attempts. */
-const queueNameBytesMax = 128;
 
 export interface BlockingOptions {
   readonly runner: RunnerOptions;

@@ -43,7 +43,7 @@ export interface ServerCommand {
   readonly arity: number;
   /** Accepts as many arguments as the engine, because it works in slices. */
   readonly isLong?: boolean;
-  /** Its time is no work, so it is never in the slow log. */
+  /** The command spends its time waiting, so the slow log leaves it out. */
   readonly mostlyWaits?: boolean;
   /** Writes exactly one reply, or none if the connection closes. */
   run(call: Call): void | Promise<void>;

@@ -5,7 +5,14 @@
  *
  * If the average page becomes too long, the next page in order splits. So a write changes at most a few pages.
  */
-import { BALANCED_BYTES_MAX, INLINE_VALUE_BYTES_MAX, COLLECTION_PAGE_BYTES, PAGE_BYTES_MAX } from '../generated/constants';
+import {
+  BALANCED_BYTES_MAX,
+  COLLECTION_PAGE_BYTES,
+  INLINE_VALUE_BYTES_MAX,
+  PAGE_BYTES_MAX,
+  SPARSE_PAGE_BYTES,
+  SPARSE_PAGES_MAX,
+} from '../generated/constants';
 import { joinScratch, KIND_RECORDS, Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
@@ -22,9 +29,6 @@ import { clearPage, Collection, collectionAt, mustFitPage, pageAt, pageLength, p
 export const PLACES_END: u64 = 0x100000000;
 /** Pages join if their average length is less than this part of `COLLECTION_PAGE_BYTES`. */
 const JOIN_PARTS: u32 = 4;
-/** A few long elements get a page for each so many bytes, up to this number of pages (`pagesMaxOf`). */
-const SPARSE_PAGE_BYTES: u32 = 16384;
-const SPARSE_PAGES_MAX: u32 = 1024;
 
 /** Whether the pages of a type are those of this file. */
 // @ts-ignore: decorator
@@ -271,8 +275,8 @@ export function pagesFor(bytes: u32, elements: u32): u32 {
 }
 
 /**
- * Long elements have pages of their own, but a few of them get more pages than that. A copy of another collection
- * receives them in the order of their places. With few pages, the first ones would exceed `PAGE_BYTES_MAX` together.
+ * One page for each element is enough, unless there are only a few long ones. A client that copies another collection
+ * sends them in the order of their places. Without more pages, the first ones would share a page, and exceed its limit.
  */
 function pagesMaxOf(bytes: u32, elements: u32): u32 {
   return elements < 2 ? elements : max<u32>(elements, min<u32>(bytes / SPARSE_PAGE_BYTES, SPARSE_PAGES_MAX));

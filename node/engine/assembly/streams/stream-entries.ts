@@ -13,7 +13,7 @@
  * length again. So it can be read in both directions. A length below 255 has one byte. Otherwise this byte is 255, and the
  * length has four more bytes.
  */
-import { STREAM_SEGMENT_BYTES_MAX, STREAM_SEGMENT_ENTRIES_MAX } from '../generated/constants';
+import { STREAM_EXACT_SEGMENTS_MAX, STREAM_SEGMENT_BYTES_MAX, STREAM_SEGMENT_ENTRIES_MAX } from '../generated/constants';
 import { otherScratch, Thread } from '../arena-layout';
 import { Target } from '../collections/collection-access';
 import { integerOfItem, itemEnd } from '../collections/page';
@@ -49,15 +49,13 @@ export class Segment {
   entries: u32;
 }
 export const SEGMENT_BYTES: u32 = 24;
-/** Up to this number, segments end where Redis ends its nodes. So `MAXLEN ~` trims short streams alike. */
-const SHORT_SEGMENTS_MAX: u32 = 64;
 
 /**
  * Whether an entry of `added` bytes begins a new segment. In a long stream, an entry must only begin within the limit of
  * the last segment. Otherwise segments can be half empty, and the stream would be full too early.
  */
 export function opensSegment(segments: u32, last: Segment, lastBytes: u32, added: u32): bool {
-  const wanted = lastBytes + (segments <= SHORT_SEGMENTS_MAX ? added : 1);
+  const wanted = lastBytes + (segments <= STREAM_EXACT_SEGMENTS_MAX ? added : 1);
   return last.entries >= STREAM_SEGMENT_ENTRIES_MAX || wanted > STREAM_SEGMENT_BYTES_MAX;
 }
 export const ROOT_PAGE: u32 = 0;
