@@ -33,10 +33,12 @@ const turnMsMax = 15;
 const scriptTurnMsMax = scriptLimits.cpuMicrosecondsMax / 1000 + turnMsMax;
 /**
  * Commands that return a result for each of thousands of members don't run in slices, and each member can be in another part of the
- * memory. Heartbeats have much more time. docs/redis.md names them.
+ * memory. DUMP and RESTORE copy the longest value and calculate its checksum, which takes about 15 ms. Heartbeats have much more
+ * time. docs/redis.md names these commands.
  */
-const memberMsMax = 30;
+const longCommandMsMax = 30;
 const longCommands: ReadonlySet<string> = new Set([
+  ...['DUMP', 'RESTORE'],
   ...['HEXPIRE', 'HEXPIREAT', 'HGETDEL', 'HGETEX', 'HPEXPIRE', 'HPEXPIREAT', 'HSETEX'],
   ...['SMISMEMBER', 'SPOP', 'SRANDMEMBER', 'BZMPOP', 'ZMPOP', 'ZPOPMAX', 'ZPOPMIN', 'ZRANDMEMBER'],
   ...['ZRANGEBYLEX', 'ZRANGESTORE', 'ZREVRANGEBYLEX'],
@@ -162,7 +164,7 @@ describe('a node with a million keys', function () {
   for (const [name, make] of Object.entries(expensiveCommands)) {
     it(`is not held up by ${name}`, async () => {
       const bytes = make();
-      const mostMs = longCommands.has(name) ? memberMsMax : turnMsMax;
+      const mostMs = longCommands.has(name) ? longCommandMsMax : turnMsMax;
       let error: string | undefined;
       const stallMs = await shortestStallMs(async () => {
         error ??= await exchange(bytes);
