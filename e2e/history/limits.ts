@@ -44,7 +44,7 @@ export const goneMs = 200;
  */
 export const outstandingMax = 3;
 
-/** Timeout of the gRPC client, including retries. This is its default. */
+/** Timeout of the gRPC client, including retries. It is enough for a failover and two attempts without an answer. */
 export const grpcTimeoutMs = 5_000;
 
 /**

@@ -24,7 +24,7 @@ export interface HistoryTask {
   readonly file: string;
   /** Interval between two operations of a task. Each protocol has its own default. */
   readonly intervalMs?: number;
-  /** Time limits of operations over RESP. The default suits failovers. */
+  /** Time limits of operations. The gRPC client times its attempts itself. The default suits failovers. */
   readonly patience?: RespPatience | undefined;
 }
 
@@ -33,7 +33,7 @@ const { protocol, addresses, shards, prefix, file } = task;
 const keys = shardKeys(prefix, shards);
 const client =
   protocol === 'grpc'
-    ? await grpcConnect(addresses)
+    ? await grpcConnect(addresses, task.patience?.operationMs)
     : { connect: respConnect(addresses, task.patience, commandForms), close: async () => {} };
 const recorder = new Recorder({
   name: protocol,

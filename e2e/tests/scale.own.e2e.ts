@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
-import { msBetween } from '../history/operation.ts';
+import { msBetween, type Operation } from '../history/operation.ts';
 import { nodePods } from '../support/demo.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
@@ -24,6 +24,8 @@ const changeSeconds = 180;
  * others, and their first replies took up to 2.7 s.
  */
 const patience = { attemptMs: 10_000, operationMs: 15_000 };
+/** Number of operations whose times are printed. They show whether one shard or one protocol was slow. */
+const slowestShown = 6;
 
 describe('a cluster that changes its size', function changingSize() {
   this.timeout((2 * changeSeconds + 180) * 1000);
@@ -62,14 +64,22 @@ async function playWithoutFailure(
 ): Promise<void> {
   await makeFaultCluster(cluster);
   const { history } = await FaultScenario.play(title, cluster, change, { patience });
+  const describeOperation = (operation: Operation) => {
+    const { process, kind, error = 'ok', startNs } = operation;
+    const seconds = (msBetween(BigInt(history[0]?.startNs ?? 0), BigInt(startNs)) / 1000).toFixed(
+      1,
+    );
+    return `${process} ${kind} ${error}, begun after ${seconds} s, took ${durationMs(operation).toFixed(0)} ms`;
+  };
+  const slowest = history.toSorted((a, b) => durationMs(b) - durationMs(a)).slice(0, slowestShown);
+  for (const one of slowest) process.stdout.write(`      slowest: ${describeOperation(one)}\n`);
   const failures = history.filter(({ outcome }) => outcome !== 'ok');
-  const firstNs = BigInt(history[0]?.startNs ?? 0);
-  const lines = failures.map(({ process, kind, error, startNs }) => {
-    const seconds = (msBetween(firstNs, BigInt(startNs)) / 1000).toFixed(1);
-    return `${process} ${kind} ${error}, begun after ${seconds} s`;
-  });
-  expect(lines).to.deep.equal([]);
+  expect(failures.map(describeOperation)).to.deep.equal([]);
   await kubectl('delete', 'rdb', '-n', namespace, cluster.name, '--timeout=60s');
+}
+
+function durationMs({ startNs, endNs }: Operation): number {
+  return msBetween(BigInt(startNs), BigInt(endNs));
 }
 
 /** Resolves when the data has moved, and the cluster has this number of pods. */
