@@ -59,6 +59,16 @@ describe('pods that share a host', () => {
     expect(world.reasonOf('Balanced')).to.equal('Balanced');
   });
 
+  it('stay while a password is missing, because only running nodes have it', async () => {
+    await world[Symbol.asyncDispose]();
+    const passwordSecret = { name: 'missing', key: 'password' };
+    const users = [{ name: 'app', access: 'ReadWrite', passwordSecret }] as const;
+    await start({ replicationFactor: 3, users });
+    await drainLastHost();
+    await world.settle();
+    expect(deleted).to.deep.equal([]);
+  });
+
   it('are tried once each, and again after a day', async () => {
     await drainLastHost();
     world.kubernetes.fullHosts.add('host-2');

@@ -56,6 +56,7 @@ function isAtRest(context: Context): boolean {
   return (
     cluster.spec.replicationFactor > 1 &&
     findings.isComplete &&
+    findings.passwordProblems.length === 0 &&
     findCutOffNodes(context).length === 0 &&
     findings.replacement.kind === 'done' &&
     running.length + waiting.length === 0 &&
