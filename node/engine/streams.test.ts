@@ -144,7 +144,8 @@ describe('streams', () => {
     expect(add('x'.repeat(collectionBytesMax))).to.match(/^-ERR a stream may have at most/);
     // A segment of its own for each entry.
     const value = 'x'.repeat(streamSegmentBytesMax);
-    for (let count = 0; count < streamSegmentsMax; count++) add(value);
+    const segments = streamSegmentsMax + engineLimits.streamExactSegmentsMax;
+    for (let count = 0; count < segments; count++) add(value);
     expect(add(value)).to.match(/^-ERR a stream may have at most .* trim it with MAXLEN/);
     expect(add(value, 'MAXLEN', '~', '4000')).to.match(/^\$/);
     expect(lengthOf(harness)).to.equal(4000);
@@ -173,6 +174,19 @@ describe('streams', () => {
       expect(run(harness, ['XREVRANGE', 's', '+', '-', 'COUNT', '5'])).to.equal(last);
     }).timeout(30_000);
   }
+
+  it('that are full can be copied, also if their first entries are gone', () => {
+    const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+    const value = 'x'.repeat(2_100);
+    const add = (key: string, id: number): boolean =>
+      run(harness, ['XADD', key, `${id}-0`, 'f', value]).startsWith('$');
+    const removed = 300;
+    let end = 1;
+    for (; add('s', end); end++) {
+      if (end === 2 * removed) run(harness, ['XTRIM', 's', 'MAXLEN', `${removed}`]);
+    }
+    for (let id = removed + 1; id < end; id++) expect(add('copy', id), `${id}`).to.equal(true);
+  }).timeout(30_000);
 
   it('return a part of many entries, or need a COUNT', () => {
     const harness = makeHarness();

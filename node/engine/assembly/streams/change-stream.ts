@@ -2,7 +2,9 @@
 import {
   CHANGE_TRIMMED_ADDITION,
   COLLECTION_BYTES_MAX,
+  STREAM_EXACT_SEGMENTS_MAX,
   STREAM_SEGMENT_BYTES_MAX,
+  STREAM_SEGMENT_ENTRIES_MAX,
   STREAM_SEGMENTS_MAX,
 } from '../generated/constants';
 import { Thread } from '../arena-layout';
@@ -66,6 +68,17 @@ function growSegment(thread: Thread, target: Target, number: u32, cut: u32, byte
 }
 
 /**
+ * A stream that has lost no entry can be the copy of a full one. It needs more segments than that, because its first ones
+ * can be half empty (`opensSegment`), and the original has lost those.
+ */
+function segmentsMaxOf(target: Target): u32 {
+  if (target.record == 0) return STREAM_SEGMENTS_MAX;
+  const head = headAt(target.end);
+  const mayBeCopy = head.added == <u64>head.length && head.length < STREAM_SEGMENTS_MAX * STREAM_SEGMENT_ENTRIES_MAX;
+  return STREAM_SEGMENTS_MAX + (mayBeCopy ? STREAM_EXACT_SEGMENTS_MAX : 0);
+}
+
+/**
  * Adds an entry with the arguments from `first` on, and trims the stream by its options. Returns PROCEED, or what
  * the command must return.
  */
@@ -90,7 +103,7 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   const whole = bytes + (bytes < LONG ? 2 : 10);
   const kept = segments - cut.segments;
   const more: u32 = opens ? 1 : 0;
-  if (!rootFits(target, whole, kept + more) || kept + more > STREAM_SEGMENTS_MAX) return failLongStream(thread);
+  if (!rootFits(target, whole, kept + more) || kept + more > segmentsMaxOf(target)) return failLongStream(thread);
   if (cut.isAll) return storeAdded(thread, target, id, cut, buildEmpty(thread, target, cut));
   const grows = kept > 0 && opens && target.collection == 0;
   if (grows && !enlargeStream(thread, target)) return undoChange(thread, target);

@@ -8,7 +8,7 @@
  *
  * The second step stores it.
  */
-import { STREAM_SEGMENTS_MAX } from '../generated/constants';
+import { STREAM_EXACT_SEGMENTS_MAX, STREAM_SEGMENTS_MAX } from '../generated/constants';
 import { header, Thread } from '../arena-layout';
 import { buildPage, makeLarge, pageFits, storePageWithExpiry, Target } from '../collections/collection-access';
 import { integerItemBytes, integerOfItem, isIntegerItem, writeIntegerItem } from '../collections/page';
@@ -276,7 +276,7 @@ export function storeRestoredStream(thread: Thread, target: Target, from: usize,
   const segments = head.segments;
   const rootBytes = segments * SEGMENT_BYTES + head.groupBytes + HEAD_BYTES;
   const start = from + READING_BYTES;
-  if (!pageFits(rootBytes) || segments > STREAM_SEGMENTS_MAX) return failLongStream(thread);
+  if (!pageFits(rootBytes) || segments > STREAM_SEGMENTS_MAX + STREAM_EXACT_SEGMENTS_MAX) return failLongStream(thread);
   const tail = end - HEAD_BYTES - head.groupBytes;
   if (segments < 2) {
     const entryBytes = segments == 0 ? 0 : changetype<Segment>(start).page;
