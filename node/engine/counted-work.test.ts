@@ -38,6 +38,46 @@ describe('searches with a pattern in a transaction', () => {
   });
 });
 
+describe('walks through a large collection in a transaction', () => {
+  const refused = /^-ERR a transaction may have at most/;
+
+  function fillCollections(): Harness {
+    const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+    for (let first = 0; first < 30_000; first += 1000) {
+      const names = Array.from({ length: 1000 }, (_, index) => `${first + index}`);
+      run(harness, ['SADD', '{t}set', ...names]);
+      run(harness, ['RPUSH', '{t}list', ...names]);
+      run(harness, ['HSET', '{t}hash', ...names.flatMap((name) => [name, '1'])]);
+      run(harness, ['ZADD', '{t}sorted', ...names.flatMap((name) => ['1', name])]);
+    }
+    run(harness, ['HEXPIRE', '{t}hash', '100', 'FIELDS', '1', '0']);
+    for (let index = 0; index < 17; index++) {
+      run(harness, ['HSET', '{t}sparse', `${index}`, 'v'.repeat(1e6)]);
+    }
+    return harness;
+  }
+
+  it('count as work, also if the reply is short', () => {
+    const harness = fillCollections();
+    for (const line of [
+      ...['HRANDFIELD {t}hash 1', 'HRANDFIELD {t}hash -1', 'SRANDMEMBER {t}set 300'],
+      ...['HRANDFIELD {t}sparse 5', 'HRANDFIELD {t}sparse -200', 'SPOP {t}set 300'],
+      ...['DUMP {t}list', 'COPY {t}set {t}copy REPLACE'],
+    ]) {
+      expect(runRepeated(harness, line.split(' '), 2), line).to.match(/^\*2\r\n/);
+      expect(runRepeated(harness, line.split(' '), 60), line).to.match(refused);
+    }
+  }).timeout(30_000);
+
+  it('are not needed for a few random elements', () => {
+    const harness = fillCollections();
+    for (const line of ['SRANDMEMBER {t}set 2', 'ZRANDMEMBER {t}sorted -2', 'SPOP {t}set 2']) {
+      expect(runRepeated(harness, line.split(' '), 500), line).to.match(/^\*500\r\n\*2\r\n/);
+    }
+    expect(run(harness, ['SCARD', '{t}set'])).to.equal(':29000\r\n');
+  }).timeout(30_000);
+});
+
 describe('ZRANGESTORE in a transaction', () => {
   it('counts its members as work', () => {
     const harness = makeHarness();

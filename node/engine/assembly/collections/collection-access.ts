@@ -248,6 +248,11 @@ export function canList(target: Target, width: u32): bool {
   return state.elements <= LISTED_ELEMENTS_MAX / width && state.bytes <= LISTED_BYTES_MAX;
 }
 
+/** Counts the work of a walk through all elements of a large collection, unless the reply has them all. */
+export function countListWork(thread: Thread, target: Target): void {
+  if (target.collection != 0) thread.work += collectionAt(target.collection).elements >> 4;
+}
+
 export function failLongList(thread: Thread): i32 {
   return fail(thread, MESSAGE_LONG_LIST, MESSAGE_LONG_LIST_LENGTH);
 }

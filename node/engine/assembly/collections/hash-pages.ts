@@ -109,6 +109,8 @@ export function selectFirst(target: Target, place: u32 = 0): void {
   }
   const page = pageOfPlace(place, state.nextPage);
   selectPage(target, page);
+  // Commands count their work by elements. An empty page has none, and takes a quarter of a unit.
+  if (target.page == 0 && (page & 3) == 0) changetype<Thread>(state.thread).work++;
   state.place = (<u64>place | (placesOfPage(page, state.nextPage) - 1)) + 1;
 }
 

@@ -26,14 +26,14 @@ import { isInteger, parsedInteger } from '../resp/numbers';
 import { isResp3, replyNull } from '../resp/write-reply';
 import { dropBlob, makeBuffer } from '../twin/record';
 import { TYPE_HASH, TYPE_SORTED_SET } from '../twin/record-type';
-import { beginCollectionRead, canList, elementsOf, endCollectionRead, Target, targetOf } from './collection-access';
+import { beginCollectionRead, canList, countListWork, elementsOf, endCollectionRead, Target, targetOf } from './collection-access';
 import { beginReply, replyArrayHeader, replyBytesOfAll, replyBytesOfItem, replyItem, replyMember } from './collection-reply';
 import { countGone, isGone } from './field-expiry';
 import { selectFirst, selectNext } from './hash-pages';
 import { entryAt, freeTable } from './item-table';
 import { viewMembers } from './large-sorted-set';
 import { elementAt, elementEnd, itemEnd } from './page';
-import { chooseInPages, randomInPages, randomLive } from './random-pages';
+import { chooseInPages, choosesInPages, hasFewElements, isLongChoice, randomInPages, randomLive } from './random-pages';
 
 /** Parses the number of elements in argument 2, and stores it in `thread.number`. */
 export function parseRandomCount(thread: Thread): i32 {
@@ -104,7 +104,8 @@ export function replyRandomElements(thread: Thread, width: u32, wanted: i64, wit
     return endCollectionRead(thread, start);
   }
   if (wanted < 0) return replyRepeated(thread, target, width, <u64>-wanted, withValues);
-  if (!canList(target, width)) return replyFound(thread, target, width, wanted, withValues);
+  if (choosesInPages(target, width, wanted)) return replyFound(thread, target, width, wanted, withValues);
+  countListWork(thread, target);
   const gone = countGone(thread, target);
   let left = elementsOf(target, width) - gone;
   const room = beginReply(thread, replyBytesOfAll(thread, target) + (isResp3(thread) ? left * 4 : 0));
@@ -123,7 +124,7 @@ export function replyRandomElements(thread: Thread, width: u32, wanted: i64, wit
   return endCollectionRead(thread, start);
 }
 
-/** Replies with different elements of a collection that is too long to read all of them. */
+/** Replies with different elements that `chooseInPages` finds. */
 function replyFound(thread: Thread, target: Target, width: u32, wanted: i64, withValues: bool): i32 {
   if (wanted > <i64>RANDOM_LOOKUPS_MAX) return failLongReply(thread);
   const table = chooseInPages(thread, target, width, <u32>wanted);
@@ -134,7 +135,7 @@ function replyFound(thread: Thread, target: Target, width: u32, wanted: i64, wit
     bytes += replyBytesOfItem(element) + (withValues ? replyBytesOfItem(itemEnd(element)) + 4 : 0);
   }
   const start = thread.out;
-  const room = bytes > RANDOM_REPLY_BYTES_MAX ? failLongReply(thread) : beginReply(thread, bytes);
+  const room = isLongChoice(target, width, bytes) ? failLongReply(thread) : beginReply(thread, bytes);
   if (room == PROCEED) {
     replyCount(thread, table.count, withValues);
     for (let number: u32 = 1; number <= table.count; number++) {
@@ -175,8 +176,10 @@ export function failLongReply(thread: Thread): i32 {
 
 /** Chooses each element alone. A list of all elements finds the chosen one at once. */
 function replyRepeated(thread: Thread, target: Target, width: u32, wanted: u64, withValues: bool): i32 {
-  const isListed = canList(target, width);
-  if (wanted > <u64>(isListed ? RANDOM_ELEMENTS_MAX : RANDOM_LOOKUPS_MAX)) return failLongReply(thread);
+  if (wanted > <u64>(canList(target, width) ? RANDOM_ELEMENTS_MAX : RANDOM_LOOKUPS_MAX)) return failLongReply(thread);
+  const isListed = !choosesInPages(target, width, wanted) || hasFewElements(target, width, wanted);
+  if (isListed) countListWork(thread, target);
+  else thread.work += <u32>wanted;
   const gone = isListed ? countGone(thread, target) : 0;
   const count = isListed ? elementsOf(target, width) - gone : 0;
   const bytes = (count + <u32>wanted) * <u32>sizeof<usize>();

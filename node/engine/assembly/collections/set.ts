@@ -36,6 +36,7 @@ import {
   beginCollectionWrite,
   buildPage,
   canList,
+  countListWork,
   elementsOf,
   endCollectionRead,
   failLongList,
@@ -78,7 +79,7 @@ import {
   replyRandomElement,
   replyRandomElements,
 } from './random-elements';
-import { chooseInPages } from './random-pages';
+import { chooseInPages, choosesInPages, isLongChoice } from './random-pages';
 
 const WIDTH: u32 = 1;
 
@@ -246,7 +247,8 @@ function popMember(thread: Thread, target: Target): i32 {
 }
 
 function popManyMembers(thread: Thread, target: Target, wanted: i64): i32 {
-  if (!canList(target, WIDTH)) return popFound(thread, target, wanted);
+  if (choosesInPages(target, WIDTH, wanted)) return popFound(thread, target, wanted);
+  countListWork(thread, target);
   const shard = changetype<Shard>(target.shard);
   const entries = shard.logEntries;
   let left = elementsOf(target, WIDTH);
@@ -280,7 +282,7 @@ function popManyMembers(thread: Thread, target: Target, wanted: i64): i32 {
   return endChange(thread, start, stored);
 }
 
-/** Pops members of a set that is too long to read all of them. */
+/** Pops the members that `chooseInPages` finds. */
 function popFound(thread: Thread, target: Target, wanted: i64): i32 {
   if (wanted > <i64>RANDOM_LOOKUPS_MAX) return failLongReply(thread);
   const table = chooseInPages(thread, target, WIDTH, <u32>wanted);
@@ -288,7 +290,7 @@ function popFound(thread: Thread, target: Target, wanted: i64): i32 {
   const start = thread.out;
   let bytes: u64 = 0;
   for (let number: u32 = 1; number <= table.count; number++) bytes += replyBytesOfItem(entryAt(table, number).item);
-  const room = beginReply(thread, bytes);
+  const room = isLongChoice(target, WIDTH, bytes) ? failLongReply(thread) : beginReply(thread, bytes);
   if (room == PROCEED) {
     replySetHeader(thread, table.count);
     for (let number: u32 = 1; number <= table.count; number++) replyItem(thread, entryAt(table, number).item);

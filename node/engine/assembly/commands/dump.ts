@@ -26,7 +26,7 @@ import {
   WORD_REPLACE,
 } from '../generated/constants';
 import { header, textScratch, Thread } from '../arena-layout';
-import { canList, failLongList, openTarget, targetOf } from '../collections/collection-access';
+import { canList, countListWork, failLongList, openTarget, targetOf } from '../collections/collection-access';
 import { collectionBytesMax, writeCollection } from '../collections/dump-collection';
 import { isAllGone } from '../collections/field-expiry';
 import { widthOf } from '../collections/page';
@@ -43,6 +43,7 @@ import { dropBlob, isExpired, makeBuffer, valueBytes, valueLength } from '../twi
 import { isCollection, TYPE_STRING, typeOf } from '../twin/record-type';
 import {
   cellOfArgument,
+  countValueWork,
   fail,
   failKeyTooLong,
   failOutOfMemory,
@@ -98,6 +99,8 @@ export function dump(thread: Thread): i32 {
     replyNull(thread);
     return PROCEED;
   }
+  if (isCollection(record)) countListWork(thread, targetOf(thread));
+  countValueWork(thread, bytes);
   const room = bytes + HEADER_BYTES_MAX + FOOTER_BYTES;
   if (!isSentDirectly(thread, room)) {
     if (thread.out + room + 64 > thread.outLimit) return STOP_OUTPUT_FULL;

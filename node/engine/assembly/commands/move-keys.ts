@@ -20,7 +20,7 @@ import {
   WORD_REPLACE,
 } from '../generated/constants';
 import { textScratch, Thread } from '../arena-layout';
-import { canList, failLongList, setPage, targetOf } from '../collections/collection-access';
+import { canList, countListWork, failLongList, setPage, targetOf } from '../collections/collection-access';
 import { copyPages } from '../collections/copy-pages';
 import { moveOwner } from '../collections/expire-pages';
 import { widthOf } from '../collections/page';
@@ -146,7 +146,9 @@ function canCopy(thread: Thread, cell: Cell, record: usize): bool {
   const target = targetOf(thread);
   thread.pageSide = changetype<usize>(sideOf(cell, hiddenSide(shardOfCell(cell))));
   setPage(thread, target, record);
-  return canList(target, widthOf(typeOf(record)));
+  if (!canList(target, widthOf(typeOf(record)))) return false;
+  countListWork(thread, target);
+  return true;
 }
 
 export function copyKey(thread: Thread): i32 {
