@@ -161,6 +161,16 @@ describe('users of gRPC', () => {
       expect(await run('team:word', 'team:1')).to.equal('ok');
     });
 
+    for (const path of ['/rdb.v1.KeyValue/Get', '/unknown']) {
+      it(`keep their connections, while a flood of ${path} closes that of the stranger`, async () => {
+        const closed = new Promise((resolve) => session.once('close', resolve));
+        const own = Array.from({ length: 300 }, () => run('ops:secret', 'a'));
+        for (let count = 0; count < 2_000; count++) request(path).end().resume();
+        await closed;
+        expect([...new Set(await Promise.all(own))]).not.to.match(/UNAVAILABLE|CANCELLED/);
+      });
+    }
+
     it('have memory for their own', async () => {
       for (let count = 0; count < 10; count++) {
         const watch = request('/grpc.health.v1.Health/Watch');

@@ -42,6 +42,7 @@ import {
 } from './limits.ts';
 import { decodeLater, paceCall } from './pace-calls.ts';
 import { reflectionService, ServiceV1, ServiceV1alpha } from './reflection-service.ts';
+import { StrangerCalls } from './stranger-calls.ts';
 import { reportTooLarge } from './too-large.ts';
 import { Tunnels } from './tunnels.ts';
 
@@ -167,6 +168,13 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const tls = options.certificates && new TlsAcceptor(options.certificates, ['h2']);
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);
+  const strangerCalls = new StrangerCalls({
+    monotonicMs,
+    isStranger: (session) =>
+      options.users.isRequired &&
+      !loggedIn.has(session) &&
+      session.socket.localPort === listeners.port,
+  });
   return {
     port: listeners.port,
     connections: () => places.connections,
@@ -176,6 +184,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     close: async (graceMs) => {
       await closeServer({ server, injector, listeners, health, closing, tunnels }, graceMs);
       clearInterval(sweep);
+      strangerCalls[Symbol.dispose]();
     },
   };
 }
@@ -213,10 +222,10 @@ function addServices(
   server.addService(decodeLater(encodedKeyValueService), keyValueService(context, onFault));
   server.addService(decodeLater(ClusterService), clusterService(context, onFault));
   server.addService(BackupService, backupService(context, onFault));
-  server.addService(HealthService, health.service);
+  server.addService(decodeLater(HealthService), health.service);
   const reflection = reflectionService([...serviceNames, ...standardServices]);
-  server.addService(ServiceV1, reflection);
-  server.addService(ServiceV1alpha, reflection);
+  server.addService(decodeLater(ServiceV1), reflection);
+  server.addService(decodeLater(ServiceV1alpha), reflection);
 }
 
 async function startListeners(

@@ -89,6 +89,13 @@ export const callBytes = 8 * 1024;
  * away from users.
  */
 export const strangersShare = 1 / 16;
+/**
+ * Calls of all connections without a login in one period, which take about 10 ms. After that, a connection is closed unless
+ * it has only a few. The first call of a user is among them, because it contains the login.
+ */
+export const strangerCallsMax = 100;
+export const strangerCallsOfConnection = 2;
+export const strangerPeriodMs = 250;
 /** Bytes of a message without content in a stream. Many empty messages must also count. */
 export const messageObjectsBytes = 256;
 /** The largest factor by which gzip data can grow when it is decompressed. */

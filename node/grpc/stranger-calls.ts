@@ -1,0 +1,49 @@
+/**
+ * Closes connections without a login that send a flood of calls. Node.js begins all calls that have arrived in one turn of the
+ * event loop, and so they would delay heartbeats. The interceptors of grpc-js see no calls of unknown methods, so this
+ * listens to Node.js.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Http2Session, ServerHttp2Stream } from 'node:http2';
+import { strangerCallsMax, strangerCallsOfConnection, strangerPeriodMs } from './limits.ts';
+
+const channel = 'http2.server.stream.created';
+
+export interface StrangerCallsOptions {
+  /** Whether this is a connection of the server that needs a login, and has none. */
+  readonly isStranger: (session: Http2Session) => boolean;
+  readonly monotonicMs: () => number;
+}
+
+export class StrangerCalls implements Disposable {
+  readonly #options: StrangerCallsOptions;
+  #counts = new WeakMap<Http2Session, number>();
+  #total = 0;
+  #periodEndMs = 0;
+
+  constructor(options: StrangerCallsOptions) {
+    this.#options = options;
+    subscribe(channel, this.#countCall);
+  }
+
+  readonly #countCall = (message: unknown): void => {
+    const { session } = (message as { readonly stream: ServerHttp2Stream }).stream;
+    if (session === undefined || session.destroyed || !this.#options.isStranger(session)) return;
+    const nowMs = this.#options.monotonicMs();
+    if (nowMs >= this.#periodEndMs) {
+      this.#periodEndMs = nowMs + strangerPeriodMs;
+      this.#counts = new WeakMap();
+      this.#total = 0;
+    }
+    const count = (this.#counts.get(session) ?? 0) + 1;
+    this.#counts.set(session, count);
+    this.#total++;
+    if (this.#total <= strangerCallsMax || count <= strangerCallsOfConnection) return;
+    // grpc-js gets this call in the next tick, and throws if it can't answer it. Microtasks run after that.
+    queueMicrotask(() => session.destroy());
+  };
+
+  [Symbol.dispose](): void {
+    unsubscribe(channel, this.#countCall);
+  }
+}
