@@ -1,5 +1,6 @@
 /** Converts replies of commands to Lua values, and the result of a script to a reply, as Redis does. */
 import type { ScriptCalls } from '../engine/script-calls.ts';
+import { toOneLine } from '../resp/resp-reply.ts';
 import { jsonNull } from './lua/cjson-library.ts';
 import { spendBytes, spendSteps } from './lua/lua-state.ts';
 import { LuaTable, tableOf } from './lua/lua-table.ts';
@@ -153,7 +154,7 @@ function encodeTable(table: LuaTable, versions: ReplyVersions, depth: number): s
   const error = table.get('err');
   if (typeof error === 'string') return encodeError(countCopy(error));
   const status = table.get('ok');
-  if (typeof status === 'string') return `+${countCopy(status).replace(/[\r\n]/g, ' ')}\r\n`;
+  if (typeof status === 'string') return `+${toOneLine(countCopy(status))}\r\n`;
   const double = table.get('double');
   if (typeof double === 'number') {
     const text = formatDouble(double);
@@ -165,7 +166,7 @@ function encodeTable(table: LuaTable, versions: ReplyVersions, depth: number): s
   if (set instanceof LuaTable) return encodePairs(set, versions, depth, false);
   const number = table.get('big_number');
   if (typeof number === 'string') {
-    const text = number.replace(/[\r\n]/g, ' ');
+    const text = toOneLine(number);
     return versions.client === 3 ? `(${countCopy(text)}\r\n` : bulk(text);
   }
   const verbatim = table.get('verbatim_string');
@@ -201,5 +202,5 @@ function encodePairs(
 }
 
 export function encodeError(error: string): string {
-  return `-${error.replace(/[\r\n]/g, ' ')}\r\n`;
+  return `-${toOneLine(error)}\r\n`;
 }

@@ -84,8 +84,8 @@ function toNumberInBase(given: LuaArguments): LuaValue {
   const digits = /^-?(?:0x(?=[\da-f]))?([\da-z]+)$/.exec(text);
   const number = digits === null ? '' : base === 16 ? (digits[1] ?? '') : text.replace('-', '');
   let value = 0;
-  spendSteps(number.length);
   for (const digit of number) {
+    spendSteps(1);
     const size = Number.parseInt(digit, 36);
     if (!(size < base)) return undefined;
     value = value * base + size;

@@ -51,6 +51,8 @@ const expensiveScripts = [
   'local t = {} for i = 1, 1e5 do t[i] = -i end table.sort(t)',
   'return cjson.encode(cjson.decode("[" .. ("[1],"):rep(1e5) .. "1]"))',
   'while true do redis.call("INCR", KEYS[1] .. ":i") end',
+  'return {ok = ("\\n"):rep(1e6)}',
+  'local s = ("f"):rep(1e6) while true do tonumber(s, 16) end',
   // Only this one is committed.
   'for i = 1, 30000 do redis.call("INCR", KEYS[1] .. ":" .. i) end',
 ];
