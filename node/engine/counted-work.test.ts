@@ -78,6 +78,18 @@ describe('walks through a large collection in a transaction', () => {
   }).timeout(30_000);
 });
 
+describe('SORT in a transaction', () => {
+  it('counts the comparisons of long elements', () => {
+    const harness = makeHarness();
+    for (const last of 'abcdefgh') run(harness, ['RPUSH', 'list', 'x'.repeat(500_000) + last]);
+    for (const options of ['ALPHA', 'BY {list}absent*']) {
+      const words = `SORT_RO list ${options} LIMIT 0 0`.split(' ');
+      expect(runRepeated(harness, words, 2)).to.match(/^\*2\r\n\*0/);
+      expect(runRepeated(harness, words, 30)).to.match(/^-ERR a transaction may have at most/);
+    }
+  });
+});
+
 describe('ZRANGESTORE in a transaction', () => {
   it('counts its members as work', () => {
     const harness = makeHarness();

@@ -92,7 +92,7 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
     dropBlob(thread, entries);
     return fail(thread, MESSAGE_NOT_A_WEIGHT, MESSAGE_NOT_A_WEIGHT_LENGTH);
   }
-  thread.work += count;
+  thread.work += count + <u32>(textBytes >> 12);
   if (!sorter.isUnsorted) mergeSort(thread, sorter, count);
   else if (type != TYPE_SET && sorter.isDescending) reverseList(sorter.list, count);
   return PROCEED;
@@ -135,6 +135,7 @@ function fillEntries(thread: Thread, shard: Shard, side: Side, target: Target, w
     for (let at = target.page; at < target.end; at = elementEnd(at, width)) {
       entry.element = resolveItem(target.collection, at);
       entry.text = 0;
+      entry.length = 0;
       entry.score = 0;
       store<u32>(list, toReference(changetype<usize>(entry)));
       list += 4;
@@ -222,6 +223,8 @@ function mergeParts(thread: Thread, sorter: Sorter, first: u32, middle: u32, end
 }
 
 function compareEntries(thread: Thread, sorter: Sorter, a: Entry, b: Entry): i32 {
+  // Long texts can have a common start.
+  thread.work += min(a.length, b.length) >> 13;
   const order = sorter.isAlpha ? compareWeights(a, b) : compareScores(thread, a, b);
   return sorter.isDescending ? -order : order;
 }
@@ -237,6 +240,7 @@ function compareScores(thread: Thread, a: Entry, b: Entry): i32 {
   const scratch = numberScratch(thread);
   const length = textLength(a.element, scratch);
   const otherLength = textLength(b.element, scratch + 32);
+  thread.work += min(length, otherLength) >> 13;
   return compareTexts(textOf(a.element, scratch), length, textOf(b.element, scratch + 32), otherLength);
 }
 
