@@ -51,6 +51,8 @@ describe('commands without keys on the port any', () => {
         await client.expect(['SELECT', '0'], '+OK\r\n');
         expect(await runCommand(client, 'CLUSTER', name)).to.be.an('array');
       }
+      await client.expect(['SELECT', '1'], '+OK\r\n');
+      expect(await client.command('CLUSTER', 'INFO').line()).to.match(disabled);
     }));
 
   it('count and scan the keys of all nodes', () =>

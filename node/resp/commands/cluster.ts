@@ -106,6 +106,7 @@ const info: Subcommand = {
   usage: '',
   help: ['Return information about the cluster.'],
   run: (call) => {
+    if (refuseInOtherDatabase(call)) return;
     const topology = call.services.topology.current();
     const led = topology === undefined ? 0 : slotsLed(topology);
     const known = topology?.nodes.filter((node) => node.addresses !== undefined) ?? [];
@@ -295,18 +296,20 @@ function withTopology(
 }
 
 /**
- * Clients such as rueidis ask for the slots to detect a cluster, and then refuse commands with keys in several slots.
+ * Clients ask for the slots (rueidis) or the state (JuiceFS) to detect a cluster, and then use other keys or commands.
  * But another database than 0 is like a single Redis. So the error begins like that of a single Redis.
  */
+function refuseInOtherDatabase({ connection, reply }: Call): boolean {
+  const { isForwarded, database } = connection.client;
+  if (!isForwarded || database === 0) return false;
+  reply.error(
+    `ERR This instance has cluster support disabled in database ${database}: cluster clients need database 0`,
+  );
+  return true;
+}
+
 function offerRouting(call: Call, write: (topology: Topology) => void): void {
-  const { isForwarded, database } = call.connection.client;
-  if (isForwarded && database !== 0) {
-    call.reply.error(
-      `ERR This instance has cluster support disabled in database ${database}: cluster clients need database 0`,
-    );
-    return;
-  }
-  withTopology(call, write);
+  if (!refuseInOtherDatabase(call)) withTopology(call, write);
 }
 
 export const cluster = container('CLUSTER', [
