@@ -90,6 +90,19 @@ describe('a client that waits for elements', () => {
     expect(await flusher.rest()).to.match(/^-CLUSTERDOWN /);
   });
 
+  it('gets an error for each write of a pipeline if it has left, and no shard has a leader', async () => {
+    await using served = await serveAny(1, {
+      settings: { promiseMilliseconds: 60_000 },
+      shards: 1,
+    });
+    served.lead(0, undefined);
+    for (const key of ['k', 'other']) {
+      await using client = await RawClient.connect(served.ports[0] ?? 0);
+      client.command('INCR', 'k').command('EXPIRE', key, '9').command('GET', 'k').socket.end();
+      expect(await client.rest()).to.match(/^(-CLUSTERDOWN .*\r\n){3}$/);
+    }
+  });
+
   it('gets the reply to an attempt that runs when its node ends', async () => {
     await using served = await serveAny(1, {
       settings: { promiseMilliseconds: 60_000 },

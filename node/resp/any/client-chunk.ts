@@ -80,6 +80,8 @@ export class ClientChunk {
   #heldBytes = 0;
   /** Number of parts whose replies were passed on. */
   #delivered = 0;
+  /** Whether the last requests have brought no reply that could be passed on. */
+  #isStuck = false;
 
   static take(): ClientChunk {
     return free.pop() ?? new ClientChunk();
@@ -213,6 +215,7 @@ export class ClientChunk {
       part.replies = nothing;
     }
     this.#delivered = end;
+    this.#isStuck = end === first;
     const isLast = end === this.#partCount;
     // Merged replies are shorter than those that the router has counted.
     const heldBytes = isLast ? this.#heldBytes : Math.min(length, this.#heldBytes);
@@ -233,6 +236,16 @@ export class ClientChunk {
 
   /** Sends the commands that have no replies yet. Called when the client has read the others. */
   continue(): void {
+    // The router can answer before it returns, so attempts without progress would fill the stack.
+    if (this.#isStuck) setImmediate(() => this.#sendRest());
+    else this.#sendRest();
+  }
+
+  #sendRest(): void {
+    if (this.isGone) {
+      this.abandon();
+      return;
+    }
     const requests = this.#makeRequests(this.#delivered);
     // If long replies wait already, only the first missing one helps to pass them on.
     this.#send(this.#heldBytes > serverLimits.requestReplyBytes ? requests.slice(0, 1) : requests);
@@ -376,7 +389,7 @@ class PartsRequest implements ClientRequest {
     this.commands = commands;
   }
 
-  onReplies(replies: Uint8Array): void {
+  onReplies(replies: Uint8Array, isFinal = false): void {
     // The shard was split.
     if (replies.length === 0) for (const part of this.parts) part.isRedirected = true;
     let at = 0;
@@ -384,7 +397,7 @@ class PartsRequest implements ClientRequest {
       // The last replies can be missing.
       if (at >= replies.length) break;
       const end = replyEnd(replies, at);
-      part.isRedirected = this.parts.length > 1 && isRedirect(replies, at);
+      part.isRedirected = !isFinal && this.parts.length > 1 && isRedirect(replies, at);
       if (!part.isRedirected) {
         const explained = explainSeveralSlots(replies, at);
         part.replies = explained ?? replies;

@@ -74,9 +74,9 @@ export interface ClientRequest {
   /**
    * Called once, perhaps before `send` returns. If the replies are long, or if the shard was split,
    * those to the last commands are missing, and these commands were not executed. The caller
-   * releases the bytes.
+   * releases the bytes. `isFinal`: the commands must not be sent again, also if the replies are redirects.
    */
-  onReplies(replies: Uint8Array): void;
+  onReplies(replies: Uint8Array, isFinal?: boolean): void;
 }
 
 /** The connections to other nodes. */
@@ -169,7 +169,8 @@ export class RequestRouter implements Forwarding {
       const redirect = `${messages.MOVED}${request.firstSlot} ${address}\r\n`;
       const replies = Buffer.from(redirect.repeat(request.count));
       this.hold(replies.length);
-      request.onReplies(replies);
+      // The redirect names only one slot. The slots of reads aren't known.
+      request.onReplies(replies, request.writes && request.firstSlot === request.lastSlot);
       return;
     }
     this.#route(new RoutedRequest(this, request, this.services.clock.monotonicMs()));
@@ -375,17 +376,19 @@ export class RequestRouter implements Forwarding {
   }
 
   #fail(routed: RoutedRequest, error: Buffer): void {
-    this.#end(routed, Buffer.concat(Array(routed.request.count).fill(error)));
+    const { count, writes } = routed.request;
+    // Reads can be for several shards, and the others may have a leader.
+    this.#end(routed, Buffer.concat(Array(count).fill(error)), writes);
   }
 
-  #end(routed: RoutedRequest, replies: Uint8Array): void {
+  #end(routed: RoutedRequest, replies: Uint8Array, isFinal = false): void {
     const { session, request } = routed;
     if (session !== undefined) {
       session.isKnownToNodes = true;
       session.releaseNumber(routed.number);
     }
     this.#heldBytes += replies.length;
-    request.onReplies(replies);
+    request.onReplies(replies, isFinal);
   }
 
   // Messages of other nodes.

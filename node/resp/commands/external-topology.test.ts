@@ -72,6 +72,9 @@ describe('the port external', () => {
       for (const reply of replies) {
         expect(await direct.line()).to.equal(reply === '+OK' ? ':1' : reply);
       }
+      // Writes of one slot share a request, also when they are sent again.
+      direct.socket.write(Buffer.concat([sets, sets]));
+      for (const reply of [...replies, ...replies]) expect(await direct.line()).to.equal(reply);
     }));
 
   it('does not change the addresses on the other ports', () =>
