@@ -25,4 +25,15 @@ export const accessLimits = {
    * can use more memory.
    */
   strangerBytesMax: 16 * 1024,
+  /**
+   * Commands that are checked in one step, in about 1 ms. An inline command counts as several. Fewer: a pipeline needs more
+   * requests on the port `any`. More: other clients wait longer.
+   */
+  stepCommandsMax: 512,
+  inlineCommandCost: 16,
+  /**
+   * Steps for a chunk if there is no memory to store its rest. A refused command is a step, too. Fewer: pipelines fail while
+   * memory is short. More: strangers can delay heartbeats then.
+   */
+  stepsAtOnceMax: 32,
 } as const;

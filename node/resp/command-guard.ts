@@ -11,6 +11,7 @@ import type { User } from '../access/user.ts';
 import { type CommandRow, canWrite } from '../engine/command-table/command-row.ts';
 import { engineLimits } from '../engine/limits.ts';
 import { messages } from '../engine/reply-texts.ts';
+import { serverLimits } from '../runtime/limits.ts';
 import type { ScriptRunner } from '../scripts/script-runner.ts';
 import { CommandReader } from './any/command-reader.ts';
 import { encodeCommand } from './any/encode-command.ts';
@@ -100,7 +101,8 @@ export class CommandGuard {
     const bytes = context.engine.view(base, end);
     let at = 0;
     let commands = 0;
-    while (at < end && owner.runs) {
+    for (let step = 0; at < end && owner.runs; step++) {
+      if (this.#mustStop(step, atOnce) || this.#isStillIncomplete(bytes)) break;
       this.#failOutdatedTransaction();
       const permittedEnd = mayRunAll(client) ? end : this.#findPermitted(bytes, at);
       if (permittedEnd > at) {
@@ -122,10 +124,42 @@ export class CommandGuard {
         at = refusedEnd;
         commands++;
       }
+      // A step can be slow although it has few bytes, so the next one reads the clock.
+      context.time.addWork(serverLimits.clockBytes);
     }
     runner.consumed = at;
     output.endReplies();
     return commands;
+  }
+
+  /** Lets the commands wait if the time for clients is used up. If they can't wait, closes the connection after some steps. */
+  #mustStop(step: number, atOnce: boolean): boolean {
+    const runner = this.#runner;
+    if (atOnce ? step < accessLimits.stepsAtOnceMax : !runner.mustWaitForTurn()) return false;
+    if (atOnce) this.#options.owner.fail('BUSY too many commands are waiting, try again later');
+    else runner.waitForTurn();
+    return true;
+  }
+
+  /** A long command arrives in many chunks. Reading all its arguments for each of them would take seconds. */
+  #isStillIncomplete(bytes: Uint8Array): boolean {
+    const { part } = this.#runner;
+    this.#runner.part = undefined;
+    return part !== undefined && !reader.readRest(bytes, part) && this.#awaitRest();
+  }
+
+  /** Returns false if the incomplete command in the reader is invalid or too long. */
+  #awaitRest(): boolean {
+    const { needed, part } = reader;
+    if (needed === 0 || needed > this.#commandBytesMax) return false;
+    this.#runner.needed = needed;
+    this.#runner.part = part;
+    return true;
+  }
+
+  get #commandBytesMax(): number {
+    const { client, context } = this.#options;
+    return client.user.isLoggedIn ? context.commandBytesMax : accessLimits.strangerBytesMax;
   }
 
   /** Queued commands aren't checked again, so they must not run with changed rights. */
@@ -135,12 +169,13 @@ export class CommandGuard {
     this.#checkedRights = fingerprint;
   }
 
-  /** Returns the end of the commands that the client may run, up to the next login. */
+  /** Returns the end of the commands that the client may run in one step, up to the next login. */
   #findPermitted(bytes: Uint8Array, start: number): number {
     const { client } = this.#options;
     let at = start;
     client.tracking?.keepState();
-    while (at < bytes.length) {
+    for (let left = accessLimits.stepCommandsMax; at < bytes.length && left > 0; ) {
+      left -= bytes[at] === star ? 1 : accessLimits.inlineCommandCost;
       const end = readCommand(bytes, at);
       if (end === at || findProblem(client) !== undefined || isListenersPing(client)) break;
       if (this.#isPaused()) break;
@@ -160,7 +195,7 @@ export class CommandGuard {
     if (!client.isPaused) return false;
     client.isPaused = context.pause.isActive;
     client.updateGuard();
-    return context.pause.mustWait(reader.row() ?? reader.longDeletionRow());
+    return context.pause.mustWait(reader.row() ?? reader.manyKeysRow());
   }
 
   /** Lets the next command wait if it is permitted, but paused. */
@@ -208,18 +243,12 @@ export class CommandGuard {
       }
       return end;
     }
-    const { isLoggedIn } = client.user;
-    const bytesMax = isLoggedIn ? context.commandBytesMax : accessLimits.strangerBytesMax;
-    const { needed } = reader;
-    if (needed > 0 && needed <= bytesMax) {
-      this.#runner.needed = needed;
-      return start;
-    }
+    if (this.#awaitRest()) return start;
     context.statistics.add('protocolErrors', 1);
-    const tooLong = isLoggedIn
-      ? `a command may have at most ${bytesMax} bytes`
+    const tooLong = client.user.isLoggedIn
+      ? `a command may have at most ${context.commandBytesMax} bytes`
       : 'unauthenticated bulk length';
-    owner.fail(`ERR Protocol error: ${needed === 0 ? 'invalid request' : tooLong}`);
+    owner.fail(`ERR Protocol error: ${reader.needed === 0 ? 'invalid request' : tooLong}`);
     return start;
   }
 }
@@ -258,6 +287,7 @@ function repeatReads(
  */
 function readCommand(bytes: Uint8Array, start: number): number {
   if (bytes[start] === star) return reader.read(bytes, start, bytes.length) ? reader.end : start;
+  reader.part = undefined;
   const limit = Math.min(bytes.length, start + engineLimits.lineBytesMax);
   const end = bytes.subarray(start, limit).indexOf(lineFeed) + 1 + start;
   if (end === start) {
@@ -291,7 +321,7 @@ function isListenersPing({ isListening }: Client): boolean {
 /** Returns the error if the client may not run the command in the reader. */
 function findProblem(client: Client): string | undefined {
   if (reader.hasTooManyArguments) {
-    return isPermittedDeletion(client) ? undefined : messages.TOO_MANY_ARGUMENTS.slice(1).trimEnd();
+    return mayRunInSteps(client) ? undefined : messages.TOO_MANY_ARGUMENTS.slice(1).trimEnd();
   }
   const { user, database, isListening, isMonitor } = client;
   const problem =
@@ -306,10 +336,14 @@ function findProblem(client: Client): string | undefined {
     : `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
 
-/** Comparing so many keys with patterns would take too long, so the user needs all keys. */
-function isPermittedDeletion({ user, database, isListening, isMonitor }: Client): boolean {
-  const mayDelete = user.mayWrite && user.hasAllKeys && user.mayUseDatabase(database);
-  return mayDelete && !isListening && !isMonitor && reader.longDeletionRow() !== undefined;
+/** Comparing so many keys with patterns would take too long, so the user needs all keys. Tracking them would, too. */
+function mayRunInSteps({ user, database, isListening, isMonitor, tracking }: Client): boolean {
+  const row = reader.manyKeysRow();
+  if (row === undefined || isListening || isMonitor) return false;
+  if (!canWrite(row) && tracking?.remembersReads === true) return false;
+  return (
+    user.isLoggedIn && user.mayRun(row, '') && user.hasAllKeys && user.mayUseDatabase(database)
+  );
 }
 
 /** The error is that of Redis, where MONITOR turns the connection into a replica. */

@@ -7,7 +7,7 @@
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { type ExecuteResult, ParkReason, Stop } from '../engine/types.ts';
 import type { Holder } from '../replication/batches.ts';
-import { CommandReader } from './any/command-reader.ts';
+import { type CommandPart, CommandReader } from './any/command-reader.ts';
 import { BlockedCommand } from './blocked-command.ts';
 import { costOfCall } from './call-cost.ts';
 import type { Client } from './client-state.ts';
@@ -63,6 +63,8 @@ export class CommandRunner {
   consumed = 0;
   /** Total length of the incomplete command, in bytes; 0: unknown. */
   needed = 0;
+  /** How much of the incomplete command the guard has read. Each command that runs or is refused resets this. */
+  part: CommandPart | undefined;
   /** The last engine call was a slice of a long command. */
   #isHolding = false;
   readonly #context: ConnectionContext;
@@ -98,6 +100,7 @@ export class CommandRunner {
   run(base: number, end: number, nowMs: number, monotonicMs: number, atOnce: boolean): number {
     const { batches, engine, pubsub, time } = this.#context;
     const client = this.#client;
+    this.part = undefined;
     if (atOnce) {
       this.blocked = undefined;
     } else if (this.mustWaitForTurn()) {
@@ -167,14 +170,14 @@ export class CommandRunner {
   }
 
   /** Whether the time for clients is used up, or other nodes take the client's messages too slowly. */
-  protected mustWaitForTurn(): boolean {
+  mustWaitForTurn(): boolean {
     return this.#context.time.isOverAfter(0) || this.#mustWaitForMessages;
   }
 
   /**
    * Continues in a later event-loop turn. The connection keeps the rest of the chunk until then.
    */
-  protected waitForTurn(): void {
+  waitForTurn(): void {
     this.blocked = 'later';
     this.#context.time.runLater(this.#goOn);
   }
@@ -310,6 +313,8 @@ export class CommandRunner {
     this.#parked.reset();
     this.#waiting.reset();
     this.blocked = undefined;
+    this.needed = 0;
+    this.part = undefined;
     this.#client.isNextShown = false;
     this.observe(this.arrivedMs, 1);
     this.replyWith((reply) => (error === undefined ? reply.nullArray() : reply.error(error)));

@@ -271,8 +271,8 @@ export const serverLimits = {
    * needs all the room never gets it.
    */
   uncountedStepBytes: kibibyte,
-  /** Keys of one step of a DEL with too many arguments. In database 0, each can become a command, so a step is like a full chunk. */
-  deletionStepKeys: 512,
+  /** Keys of one step of a command with too many arguments. In database 0, each can become a command, so a step is like a full chunk. */
+  stepKeys: 512,
   /** After this time, an unfinished copy of such a collection disappears, because its node has died. */
   unfinishedCopyMs: 60_000,
   /** Buffer for the merged replies of a chunk. Longer replies get their own. */

@@ -21,7 +21,7 @@ import { CommandReader } from './command-reader.ts';
 import { executeTransaction } from './execute-transaction.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
-import { deleteInSteps } from './long-deletion.ts';
+import { runInSteps } from './many-keys.ts';
 import { PublishChunk, publishes } from './publish-chunk.ts';
 import { readChunk } from './read-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
@@ -61,6 +61,7 @@ export class AnyRunner extends CommandRunner {
     let at = 0;
     let commands = 0;
     this.needed = 0;
+    this.part = undefined;
     if (atOnce) this.blocked = undefined;
     while (at < end && owner.runs) {
       const bytes = context.engine.view(base, end);
@@ -99,7 +100,7 @@ export class AnyRunner extends CommandRunner {
         continue;
       }
       const length = frameEnd(bytes, at, end);
-      if (length >= 0 && this.#beginLongDeletion(bytes.subarray(at, length))) {
+      if (length >= 0 && this.#beginSteps(bytes.subarray(at, length))) {
         at = length;
         continue;
       }
@@ -367,15 +368,15 @@ export class AnyRunner extends CommandRunner {
     void command(call).then((replies) => this.#deliverOwn(replies, running));
   }
 
-  /** Returns false unless the command is a DEL or UNLINK with more keys than the engine accepts. */
-  #beginLongDeletion(command: Uint8Array): boolean {
+  /** Returns false unless the command has more keys than the engine accepts, and can run in steps. */
+  #beginSteps(command: Uint8Array): boolean {
     if (this.#transaction !== undefined || !reader.read(command, 0, command.length)) return false;
-    const row = reader.longDeletionRow();
+    const row = reader.manyKeysRow();
     if (row === undefined) return false;
     const running = this.#beginWaiting(1);
     running.isHere = false;
-    void deleteInSteps({ runner: this.#options, router: this.#router, row }, command).then(
-      (reply) => this.#deliverOwn(reply, running),
+    void runInSteps({ runner: this.#options, router: this.#router, row }, command).then((reply) =>
+      this.#deliverOwn(reply, running),
     );
     return true;
   }

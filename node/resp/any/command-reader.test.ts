@@ -25,7 +25,7 @@ describe('commands with too many arguments', () => {
       await using served = await serveAny(2, { users });
       await using client = await RawClient.connect(served.ports[0] ?? 0);
       await client.expect(['AUTH', user, 'secret'], '+OK\r\n');
-      for (const name of ['MGET', 'EXISTS', 'COPY', 'WATCH', 'SORT', 'NOSUCH']) {
+      for (const name of ['SUNION', 'MSET', 'COPY', 'WATCH', 'SORT', 'NOSUCH']) {
         await client.expect([name, ...keys], messages.TOO_MANY_ARGUMENTS);
       }
       await client.expect(['MULTI'], '+OK\r\n');

@@ -18,6 +18,16 @@ const digitsMax = 10;
 /** An empty argument, with its length and both line ends. */
 const argumentBytesMin = 6;
 const { argumentsMax, commandArgumentsMax } = engineLimits;
+/** All their arguments are keys. MSET is missing, because clients rely on its single step. */
+const commandsInSteps: ReadonlySet<string> = new Set(['DEL', 'UNLINK', 'EXISTS', 'TOUCH', 'MGET']);
+
+/** How much of an incomplete command has been read. */
+export interface CommandPart {
+  /** Offset of the first incomplete argument, from the start of the command. */
+  readonly offset: number;
+  readonly index: number;
+  readonly count: number;
+}
 
 /** Reads one command after the other. The fields describe the last one. */
 export class CommandReader {
@@ -30,6 +40,8 @@ export class CommandReader {
    * missing. 0: it is no valid frame.
    */
   needed = 0;
+  /** Where `readRest` can continue, if `needed` is above 0. Undefined: at the start. */
+  part: CommandPart | undefined;
   /** Start and end of each argument. Of a command with too many arguments, only the first ones. */
   readonly bounds: number[] = [];
   #bytes: Uint8Array = new Uint8Array(0);
@@ -48,14 +60,31 @@ export class CommandReader {
     const count = this.#readNumber(star);
     if (count <= 0) return this.#fail(start, count === incomplete ? length + 1 : 0);
     if (count > argumentsMax) return this.#fail(start, 0);
+    return this.#readArguments(start, 0, count);
+  }
+
+  /** As `read`, for a command at offset 0 whose first part has been read. The arguments of that part are unknown afterwards. */
+  readRest(bytes: Uint8Array, { offset, index, count }: CommandPart): boolean {
+    this.#bytes = bytes;
+    this.#at = offset;
+    this.#length = bytes.length;
+    return this.#readArguments(0, index, count);
+  }
+
+  #readArguments(start: number, first: number, count: number): boolean {
     const { bounds } = this;
-    for (let index = 0; index < count; index++) {
+    const length = this.#length;
+    for (let index = first; index < count; index++) {
+      const offset = this.#at - start;
       const argumentLength = this.#readNumber(dollar);
       const from = this.#at;
       if (argumentLength === invalid) return this.#fail(start, 0);
       const end = argumentLength === incomplete ? length + 1 : from + argumentLength + 2;
       // The later arguments count, too. Otherwise a slow client could have each byte read all earlier ones again.
-      if (end > length) return this.#fail(start, end + (count - 1 - index) * argumentBytesMin);
+      if (end > length) {
+        const leastEnd = end + (count - 1 - index) * argumentBytesMin;
+        return this.#fail(start, leastEnd, { offset, index, count });
+      }
       this.#at = end;
       if (index >= commandArgumentsMax) continue;
       bounds[2 * index] = from;
@@ -67,7 +96,8 @@ export class CommandReader {
   }
 
   /** `end`: where the command ends at least; 0: it is invalid. */
-  #fail(start: number, end: number): false {
+  #fail(start: number, end: number, part?: CommandPart): false {
+    this.part = part;
     this.needed = Math.max(0, end - start);
     return false;
   }
@@ -105,12 +135,12 @@ export class CommandReader {
     return findCommand(this.#bytes, start, end);
   }
 
-  /** Returns the row of a DEL or UNLINK with too many arguments. The port `any` runs these in several steps. */
-  longDeletionRow(): CommandRow | undefined {
+  /** Returns the row of a command with too many arguments if the port `any` runs it in several steps. */
+  manyKeysRow(): CommandRow | undefined {
     if (!this.hasTooManyArguments) return undefined;
     const [start = 0, end = 0] = this.bounds;
     const row = findCommand(this.#bytes, start, end);
-    return row?.name === 'DEL' || row?.name === 'UNLINK' ? row : undefined;
+    return commandsInSteps.has(row?.name ?? '') ? row : undefined;
   }
 
   /** Returns a view of an argument. */

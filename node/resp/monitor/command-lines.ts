@@ -63,7 +63,7 @@ function readCommand(bytes: Uint8Array, start: number): number {
 
 /** Returns the quoted words of the command in the reader. Undefined: Redis doesn't show it. */
 function shownWords(): string[] | undefined {
-  const row = reader.row() ?? reader.longDeletionRow();
+  const row = reader.row() ?? reader.manyKeysRow();
   if (row === undefined || !fits(row.arity, reader.count)) return undefined;
   const second = row.adminSubcommands.length === 0 ? '' : word(reader.argument(1));
   if (isAdminCommand(row, second) || row.flags.includes('skip_monitor')) return undefined;

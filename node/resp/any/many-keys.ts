@@ -1,7 +1,6 @@
 /**
- * DEL and UNLINK with more keys than one command can have. Caches such as that of Spring list their keys with KEYS, and
- * delete all of them with one command. The port `any` deletes them in steps, so other clients can see a part of the keys
- * meanwhile, as with FLUSHDB.
+ * DEL, UNLINK, EXISTS, TOUCH and MGET with more keys than one command can have. Many applications list their keys, and then
+ * read or delete all of them with one command. The port `any` runs it in steps, and other commands can run in between.
  */
 import type { CommandRow } from '../../engine/redis-commands.ts';
 import { messages } from '../../engine/reply-texts.ts';
@@ -11,9 +10,9 @@ import { isError } from './ask-leader.ts';
 import { ClientChunk } from './client-chunk.ts';
 import { readChunk } from './read-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
-import { numberOf } from './split-command.ts';
+import { addNumbers, numberOf } from './split-command.ts';
 
-export interface LongDeletion {
+export interface StepsOptions {
   readonly runner: RunnerOptions;
   readonly router: RequestRouter;
   readonly row: CommandRow;
@@ -22,30 +21,45 @@ export interface LongDeletion {
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
 const noReply = new Uint8Array(0);
+const tooManyKeys = Buffer.from(messages.TOO_MANY_ARGUMENTS);
 
 /**
- * Returns the number of deleted keys, or the first error. The keys of earlier steps stay deleted then.
+ * Returns the reply, or the first error. The keys of earlier steps stay deleted then.
  * `command` is a whole, valid frame. Its bytes can change as soon as this function has returned.
  */
-export async function deleteInSteps(
-  deletion: LongDeletion,
-  command: Uint8Array,
-): Promise<Uint8Array> {
-  const { allowance, time } = deletion.runner.context;
+export async function runInSteps(options: StepsOptions, command: Uint8Array): Promise<Uint8Array> {
+  const { runner, router, row } = options;
+  const { allowance, time } = runner.context;
   const { length } = command;
-  if (!allowance.takeBytes('heap', length)) return Buffer.from(messages.TOO_MANY_ARGUMENTS);
+  if (!allowance.takeBytes('heap', length)) return tooManyKeys;
+  const replies: Uint8Array[] = [];
+  let heldBytes = 0;
   try {
-    let deleted = 0;
-    for (const step of cutIntoSteps(deletion.row.name, Buffer.from(command))) {
+    for (const step of cutIntoSteps(row.name, Buffer.from(command))) {
       await time.nextTurn();
-      const reply = deletion.runner.owner.isClosed ? noReply : await runStep(deletion, step);
+      // The next step would wait for room that this command holds.
+      if (heldBytes > serverLimits.anyRepliesBytes && router.isCrowded) return tooManyKeys;
+      const reply = runner.owner.isClosed ? noReply : await runStep(options, step);
       if (isError(reply)) return reply;
-      deleted += numberOf(reply);
+      replies.push(reply);
+      router.hold(reply.length);
+      heldBytes += reply.length;
     }
-    return Buffer.from(`:${deleted}\r\n`);
+    return row.name === 'MGET' ? joinArrays(replies) : addNumbers(replies, []);
   } finally {
+    router.release(heldBytes);
     allowance.giveBack('heap', length);
   }
+}
+
+function joinArrays(arrays: readonly Uint8Array[]): Buffer {
+  let count = 0;
+  const elements = arrays.map((array) => {
+    const start = array.indexOf(lineFeed) + 1;
+    count += numberOf(array.subarray(0, start));
+    return array.subarray(start);
+  });
+  return Buffer.concat([Buffer.from(`*${count}\r\n`), ...elements]);
 }
 
 function* cutIntoSteps(name: string, command: Buffer): Generator<Buffer> {
@@ -53,7 +67,7 @@ function* cutIntoSteps(name: string, command: Buffer): Generator<Buffer> {
   while (at < command.length) {
     const start = at;
     let keys = 0;
-    for (; keys < serverLimits.deletionStepKeys && at < command.length; keys++) {
+    for (; keys < serverLimits.stepKeys && at < command.length; keys++) {
       at = argumentEnd(command, at);
     }
     const head = Buffer.from(`*${keys + 1}\r\n$${name.length}\r\n${name}\r\n`);
@@ -67,7 +81,7 @@ function argumentEnd(command: Buffer, start: number): number {
 }
 
 /** The reply is empty if the client has gone. */
-function runStep({ runner, router }: LongDeletion, step: Buffer): Promise<Uint8Array> {
+function runStep({ runner, router }: StepsOptions, step: Buffer): Promise<Uint8Array> {
   const { client, owner } = runner;
   const { protocol, database, isRedirected } = client;
   const chunk = ClientChunk.take();

@@ -3,6 +3,7 @@ import { describe, it } from 'mocha';
 import { UserReader } from '../../access/read-users.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { messages } from '../../engine/reply-texts.ts';
+import { runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 
@@ -21,6 +22,8 @@ const { table: users } = new UserReader().read(
   { users: JSON.stringify(rights), password: undefined, passwordsDirectory: '/x' },
   new Map(rights.map(({ name }) => [name, 'secret'])),
 );
+
+const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 async function logIn(port: number | undefined, user: string): Promise<RawClient> {
   const client = await RawClient.connect(port ?? 0);
@@ -80,5 +83,44 @@ describe('DEL and UNLINK with more keys than one command can have', () => {
     await monitor.expect(['MONITOR'], '+OK\r\n');
     await client.expect(['DEL', ...Array<string>(10_000).fill('a')], ':0\r\n');
     expect(await monitor.line()).to.match(/"DEL" "a" .* "a" "... \(1808 more arguments\)"$/);
+  });
+});
+
+describe('reads with more keys than one command can have', () => {
+  it('run in steps on the port any, and keep the order of the values', async () => {
+    await using served = await serveAny(2, { users });
+    for (const [user, database] of [
+      ['reader', '0'],
+      ['tenant', '2'],
+    ] as const) {
+      await using admin = await logIn(served.ports[0], 'default');
+      await admin.expect(['SELECT', database], '+OK\r\n');
+      await admin.expect(['MSET', ...present.flatMap((key) => [key, `<${key}>`])], '+OK\r\n');
+      await using client = await logIn(served.ports[1], user);
+      const values = all.map((key) => (present.includes(key) ? bulk(`<${key}>`) : '$-1\r\n'));
+      await client.expect(['MGET', ...all], `*${all.length}\r\n${values.join('')}`);
+      await client.expect(['EXISTS', ...all], ':7\r\n');
+      await client.expect(['TOUCH', ...all], ':7\r\n');
+    }
+  });
+
+  it("are refused if their keys can't be checked or tracked", async () => {
+    await using served = await serveAny(1, { users });
+    await using stranger = await RawClient.connect(served.ports[0] ?? 0);
+    expect(await stranger.command('MGET', ...all).line()).to.match(/^-ERR /);
+    await using limited = await logIn(served.ports[0], 'limited');
+    await limited.expect(['MGET', ...all], messages.TOO_MANY_ARGUMENTS);
+    await using caching = await logIn(served.ports[0], 'default');
+    await runCommand(caching, 'HELLO', '3');
+    await caching.expect(['CLIENT', 'TRACKING', 'ON'], '+OK\r\n');
+    await caching.expect(['MGET', ...all], messages.TOO_MANY_ARGUMENTS);
+  });
+
+  it('are refused if their values are too long, and keep no memory', async () => {
+    await using served = await serveAny(1, { users });
+    await using client = await logIn(served.ports[0], 'tenant');
+    await client.expect(['SET', 'a', 'v'.repeat(10_000)], '+OK\r\n');
+    await client.expect(['MGET', ...Array<string>(20_000).fill('a')], messages.TOO_MANY_ARGUMENTS);
+    expect(served.nodes[0]?.statistics.sum('forwardedReplyBytes')).to.equal(0);
   });
 });
