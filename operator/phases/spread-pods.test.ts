@@ -62,7 +62,7 @@ describe('pods that share a host', () => {
   it('stay while a password is missing, because only running nodes have it', async () => {
     await world[Symbol.asyncDispose]();
     const passwordSecret = { name: 'missing', key: 'password' };
-    const users = [{ name: 'app', access: 'ReadWrite', passwordSecret }] as const;
+    const users = [{ name: 'app', access: 'ReadWrite', keys: ['*'], passwordSecret }] as const;
     await start({ replicationFactor: 3, users });
     await drainLastHost();
     await world.settle();
