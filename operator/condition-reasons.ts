@@ -335,6 +335,13 @@ export const reasons = {
       action:
         'Raise persistence.volumeClaim.size if the volume is full. The log of the pod has the reason.',
     },
+    ClaimsDeleted: {
+      status: true,
+      meaning:
+        'PersistentVolumeClaims of running pods were deleted. Their volumes end with the pods, so the cluster does not hibernate.',
+      action:
+        'Restart the nodes as the message describes. A cluster with one node needs a second one first.',
+    },
     MemoryFull: {
       status: true,
       meaning: 'A node has no memory left and refuses writes.',

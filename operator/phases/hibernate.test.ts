@@ -87,6 +87,42 @@ describe('hibernation', () => {
     expect(world.list(resourceTypes.PersistentVolumeClaim)).to.have.length(3);
   });
 
+  /** Kubernetes keeps a claim with this finalizer until its pod has ended. */
+  function deleteClaim(name: string): void {
+    const { objects } = world.api;
+    const { PersistentVolumeClaim } = resourceTypes;
+    const claim = objects.patch(
+      PersistentVolumeClaim,
+      world.get(PersistentVolumeClaim, name) as never,
+      {
+        metadata: { finalizers: ['kubernetes.io/pvc-protection'] },
+      },
+    );
+    objects.delete(PersistentVolumeClaim, claim);
+  }
+
+  it('waits while a claim would end with its pod, and a condition names it', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    deleteClaim('data-demo-1');
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    expect(pods()).to.have.length(3);
+    expect(world.reasonOf('Degraded')).to.equal('ClaimsDeleted');
+    expect(world.condition('Degraded')?.message).to.include('data-demo-1');
+  });
+
+  it('is like a replacement of the only node, which such a claim stops, too', async () => {
+    world.create({ nodes: 1, replicationFactor: 1, persistence });
+    await world.settle();
+    const [{ metadata: before } = expect.fail('no pod')] = pods();
+    deleteClaim('data-demo-0');
+    world.editSpec({ threads: 2 });
+    await world.settle();
+    expect(pods()[0]?.metadata.uid).to.equal(before.uid);
+    expect(world.reasonOf('Progressing')).to.equal('AwaitingDataLossAcceptance');
+  });
+
   it('ends with the volumes, even if the spec no longer wants them', async () => {
     world.create({ replicationFactor: 1, persistence });
     await world.settle();

@@ -22,7 +22,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const planned = planReplacement(observed, { template, accepted });
   findings.replacement =
     planned.kind === 'evacuate' && findings.placement?.stuckEvacuation !== undefined
-      ? replaceOnlyCopy(planned.node, { template, outdated: planned.outdated })
+      ? replaceOnlyCopy(observed, planned.node, { template, outdated: planned.outdated })
       : planned;
   if (findings.replacement.kind !== 'replace' || cluster.spec.paused || statefulSet === undefined) {
     return;

@@ -11,6 +11,7 @@ import type { Failover } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { faultText, foreignVolumesText, heldText, nodesText } from './condition-texts.ts';
 import { cutOffText } from './cut-off-nodes.ts';
+import { deletedClaimsText } from './deleted-claims.ts';
 import { failingDisksText } from './failing-disks.ts';
 import { isLoss } from './lost-shards.ts';
 import type { ShardSummary } from './shard-summary.ts';
@@ -42,6 +43,8 @@ export function judgeDegraded(
   if (cutOff !== undefined) faults.push(['NodesCutOff', cutOff]);
   const disks = failingDisksText(context);
   if (disks !== undefined) faults.push(['DiskFailing', disks]);
+  const deletedClaims = deletedClaimsText(observed);
+  if (deletedClaims !== undefined) faults.push(['ClaimsDeleted', deletedClaims]);
   if (memory?.status === true) faults.push(['MemoryFull', memory.message]);
   const reset = resetText(context, lastFailovers);
   if (reset !== undefined) faults.push(['DataReset', reset]);

@@ -6,6 +6,7 @@ import { type Observed, type ObservedNode, stayingNodes } from '../observe-clust
 import type { PodTemplate } from '../specs/pod-template.ts';
 import { needsSeedInConfigMap } from '../specs/settings-mounts.ts';
 import { usesVolume } from '../specs/volumes.ts';
+import { hasDeletedClaim } from './deleted-claims.ts';
 import { isReady, isTerminating } from './pod-health.ts';
 import { copiesOf, findUnderReplicated } from './serving-copies.ts';
 
@@ -85,7 +86,7 @@ export function planReplacement(
   if (observed.cluster.spec.replicationFactor === 1) {
     if (harmless !== undefined) return { kind: 'replace', node: harmless, outdated: names };
     return stayingNodes(observed).length === 1
-      ? replaceOnlyCopy(next, { template, outdated: names })
+      ? replaceOnlyCopy(observed, next, { template, outdated: names })
       : { kind: 'evacuate', node: next, outdated: names };
   }
   const underReplicated = findUnderReplicated(observed, copiesOf(observed));
@@ -96,10 +97,11 @@ export function planReplacement(
 
 /** The data can't move to other nodes. Only a volume that the new pod gets, too, can keep it. */
 export function replaceOnlyCopy(
+  observed: Observed,
   node: ObservedNode,
   { template, outdated }: { readonly template: PodTemplate; readonly outdated: readonly string[] },
 ): Replacement {
-  return usesVolume(node.pod?.spec) && usesVolume(template.spec)
+  return usesVolume(node.pod?.spec) && usesVolume(template.spec) && !hasDeletedClaim(observed, node)
     ? { kind: 'replace', node, outdated, isOnlyStored: true }
     : { kind: 'ask', outdated, why: 'OneCopy' };
 }
