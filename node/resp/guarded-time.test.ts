@@ -65,6 +65,13 @@ describe('the checks of commands', () => {
     await using client = await RawClient.connect(served.port);
     await client.expect(['AUTH', 'app', 'secret'], '+OK\r\n');
     const values = Array<string>(8_000).fill('v'.repeat(500));
+    const { engine } = served;
+    const { allocateBuffer } = engine;
+    let buffers = 0;
+    engine.allocateBuffer = (bytes) => {
+      buffers++;
+      return allocateBuffer.call(engine, bytes);
+    };
     const reads = await countReads(async () => {
       client.send(encode(['RPUSH', 'app:list', ...values]));
       client.send(encode(['RPUSH', 'other', ...values])).command('LLEN', 'app:list');
@@ -73,5 +80,6 @@ describe('the checks of commands', () => {
       expect(await client.line()).to.equal(':8000');
     });
     expect(reads).to.be.below(30);
+    expect(buffers).to.be.within(2, 50);
   }).timeout(60_000);
 });

@@ -17,6 +17,8 @@ export class HeldInput {
   #address = 0;
   #capacity = 0;
   #length = 0;
+  /** How often a buffer in the arena has replaced another one since the bytes began. */
+  #growths = 0;
   #memoryIsFull = false;
 
   /** `isWhole`: whether the bytes begin with a whole command, which waits for its shard. */
@@ -160,6 +162,9 @@ export class HeldInput {
     // A client gets room for the announced length only after it has sent part of the command.
     const isAnnounced = needed >= length && (needed <= heldFirstBytes || length > heldFirstBytes);
     const wanted = Math.max(length, Math.min(capacity, this.#allowance.commandBytesMax));
+    // With many arguments, `needed` grows in thousands of small steps, and each would copy all bytes.
+    const hasManyParts = this.#growths >= serverLimits.heldExactGrowthsMax && wanted > needed;
+    if (isAnnounced && hasManyParts && this.#growArena(wanted)) return true;
     if (this.#growArena(isAnnounced ? needed : wanted)) return true;
     // These commands wait until keys are evicted. They can't be refused any more, so they wait on the heap.
     const waits = this.#isWhole() && this.#allowance.engine.evictsKeys();
@@ -179,6 +184,7 @@ export class HeldInput {
 
   #growArena(capacity: number): boolean {
     const { engine } = this.#allowance;
+    this.#memoryIsFull = false;
     if (!this.#allowance.takeBytes('arena', capacity, this.#isWhole())) {
       return false;
     }
@@ -191,6 +197,7 @@ export class HeldInput {
     }
     engine.view(address, this.#length).set(this.view(0, this.#length));
     const length = this.#length;
+    this.#growths = this.#address === 0 ? 0 : this.#growths + 1;
     this.#release(0);
     this.#length = length;
     this.#address = address;

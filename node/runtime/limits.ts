@@ -42,6 +42,11 @@ export const serverLimits = {
    * buffer grow further. More: a command with many arguments is read more often.
    */
   chunkCutsMax: 16,
+  /**
+   * How often the buffer of a long command grows only as far as it must. After that it doubles, if there is room. Fewer:
+   * options behind a long value double it. More: a command with many arguments is copied more often.
+   */
+  heldExactGrowthsMax: 8,
   /** How long a command waits for room before it is refused. Longer: clients time out first. */
   roomPatienceMs: 10_000,
   /**
