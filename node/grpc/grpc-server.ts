@@ -223,7 +223,7 @@ function addServices(
   server.addService(decodeLater(ClusterService), clusterService(context, onFault));
   server.addService(BackupService, backupService(context, onFault));
   server.addService(decodeLater(HealthService), health.service);
-  const reflection = reflectionService([...serviceNames, ...standardServices]);
+  const reflection = reflectionService([...serviceNames, ...standardServices], time);
   server.addService(decodeLater(ServiceV1), reflection);
   server.addService(decodeLater(ServiceV1alpha), reflection);
 }

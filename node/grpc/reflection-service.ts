@@ -12,19 +12,21 @@ import {
 } from '@r-db/proto/generated/grpc/reflection/v1/reflection.ts';
 import { ServerReflectionService as ServiceV1alpha } from '@r-db/proto/generated/grpc/reflection/v1alpha/reflection.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
+import type { ClientTime } from '../runtime/client-time.ts';
 import { writeMessage } from './calls.ts';
 import { type DescriptorIndex, indexDescriptors } from './descriptors.ts';
 
+type Time = Pick<ClientTime, 'isOver' | 'nextTurn'>;
 type Answer = NonNullable<ServerReflectionResponse['messageResponse']>;
 type Question = NonNullable<ServerReflectionRequest['messageRequest']>;
 
 export { ServiceV1, ServiceV1alpha };
 
 /** `services`: full names of the services that the server has. */
-export function reflectionService(services: readonly string[]): ServerReflectionServer {
+export function reflectionService(services: readonly string[], time: Time): ServerReflectionServer {
   const index = indexDescriptors(Buffer.from(fileDescriptorSet, 'base64'));
   return {
-    serverReflectionInfo: (call) => void answerReflection(index, services, call),
+    serverReflectionInfo: (call) => void answerReflection(index, services, call, time),
   };
 }
 
@@ -32,9 +34,12 @@ async function answerReflection(
   index: DescriptorIndex,
   services: readonly string[],
   call: ServerDuplexStream<ServerReflectionRequest, ServerReflectionResponse>,
+  time: Time,
 ): Promise<void> {
   try {
     for await (const request of call as AsyncIterable<ServerReflectionRequest>) {
+      // Short requests have long answers, and need no login.
+      if (time.isOver) await time.nextTurn();
       const messageResponse = reflectionAnswer(index, services, request.messageRequest);
       const response = { validHost: request.host, originalRequest: request, messageResponse };
       if (!(await writeMessage(call, response))) return;

@@ -140,6 +140,12 @@ function countCopy(text: string): string {
   return text;
 }
 
+/** As `toOneLine`, which looks at each character. */
+function countLine(text: string): string {
+  spendSteps(text.length >> 3);
+  return toOneLine(text);
+}
+
 const bulk = (text: string): string => `$${text.length}\r\n${countCopy(text)}\r\n`;
 
 /** Converts a number as C does: without decimals, and with the lowest integer for all others. */
@@ -152,9 +158,9 @@ function toInteger(value: number): string {
 function encodeTable(table: LuaTable, versions: ReplyVersions, depth: number): string {
   if (depth >= depthMax) return '-ERR reached lua stack limit\r\n';
   const error = table.get('err');
-  if (typeof error === 'string') return encodeError(countCopy(error));
+  if (typeof error === 'string') return encodeError(countLine(countCopy(error)));
   const status = table.get('ok');
-  if (typeof status === 'string') return `+${toOneLine(countCopy(status))}\r\n`;
+  if (typeof status === 'string') return `+${countLine(countCopy(status))}\r\n`;
   const double = table.get('double');
   if (typeof double === 'number') {
     const text = formatDouble(double);
@@ -166,7 +172,7 @@ function encodeTable(table: LuaTable, versions: ReplyVersions, depth: number): s
   if (set instanceof LuaTable) return encodePairs(set, versions, depth, false);
   const number = table.get('big_number');
   if (typeof number === 'string') {
-    const text = toOneLine(number);
+    const text = countLine(number);
     return versions.client === 3 ? `(${countCopy(text)}\r\n` : bulk(text);
   }
   const verbatim = table.get('verbatim_string');

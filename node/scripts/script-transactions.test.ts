@@ -26,7 +26,8 @@ function repeatInTransaction(harness: Harness, count: number, words: readonly st
   return run(harness, ['EXEC']);
 }
 
-const tooLong = /^-ERR a transaction may have at most .* fewer with long values or scripts/;
+const tooLong =
+  /^-ERR a transaction may have at most .* fewer with long values, large collections or scripts/;
 
 describe('many scripts in a transaction', () => {
   it('add a thousand jobs, as Laravel does for a batch', () => {
