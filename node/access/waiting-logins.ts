@@ -23,6 +23,11 @@ export class WaitingLogins<Connection> {
     if (ofAddress?.size === 0) this.#byAddress.delete(address);
   }
 
+  /** Returns all connections of an address. */
+  ofAddress(address: string): readonly Connection[] {
+    return [...(this.#byAddress.get(address) ?? [])];
+  }
+
   /** Removes and returns the connection that the caller must close. Undefined: all have logged in. */
   takeLeastWanted(): Connection | undefined {
     let most: ReadonlySet<Connection> = new Set();

@@ -162,11 +162,15 @@ describe('users of gRPC', () => {
     });
 
     for (const path of ['/rdb.v1.KeyValue/Get', '/unknown']) {
-      it(`keep their connections, while a flood of ${path} closes that of the stranger`, async () => {
+      it(`keep their connections, while a flood of ${path} closes those of strangers`, async () => {
         const closed = new Promise((resolve) => session.once('close', resolve));
+        const second = connect(`http://${harness.address}`).on('error', () => undefined);
+        await once(second, 'remoteSettings');
+        const secondClosed = new Promise((resolve) => second.once('close', resolve));
+        await run('ops:secret', 'a');
         const own = Array.from({ length: 300 }, () => run('ops:secret', 'a'));
         for (let count = 0; count < 2_000; count++) request(path).end().resume();
-        await closed;
+        await Promise.all([closed, secondClosed]);
         expect([...new Set(await Promise.all(own))]).not.to.match(/UNAVAILABLE|CANCELLED/);
       });
     }

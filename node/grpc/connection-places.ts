@@ -56,6 +56,11 @@ export class ConnectionPlaces {
     this.#waiting.delete(nameOf(peer));
   }
 
+  /** Closes all connections of an address that have not logged in. */
+  closeStrangers(address: string): void {
+    for (const name of this.#waiting.ofAddress(address)) this.#close(name);
+  }
+
   #makeRoom(places: number): boolean {
     const { connectionsMax, perTunnel, countTunnels, needsLogin } = this.#options;
     while (this.#open.size + countTunnels() * perTunnel + places > connectionsMax) {

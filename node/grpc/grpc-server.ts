@@ -170,6 +170,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);
   const strangerCalls = new StrangerCalls({
     monotonicMs,
+    onFlood: (address) => places.closeStrangers(address),
     isStranger: (session) =>
       options.users.isRequired &&
       !loggedIn.has(session) &&

@@ -12,6 +12,8 @@ const channel = 'http2.server.stream.created';
 export interface StrangerCallsOptions {
   /** Whether this is a connection of the server that needs a login, and has none. */
   readonly isStranger: (session: Http2Session) => boolean;
+  /** Closes the other connections of the sender, whose calls Node.js would read in the same turn. */
+  readonly onFlood: (address: string) => void;
   readonly monotonicMs: () => number;
 }
 
@@ -40,7 +42,11 @@ export class StrangerCalls implements Disposable {
     this.#total++;
     if (this.#total <= strangerCallsMax || count <= strangerCallsOfConnection) return;
     // grpc-js gets this call in the next tick, and throws if it can't answer it. Microtasks run after that.
-    queueMicrotask(() => session.destroy());
+    const { remoteAddress = '' } = session.socket;
+    queueMicrotask(() => {
+      session.destroy();
+      this.#options.onFlood(remoteAddress);
+    });
   };
 
   [Symbol.dispose](): void {
