@@ -87,6 +87,9 @@ describe('SORT in a transaction', () => {
       expect(runRepeated(harness, words, 2)).to.match(/^\*2\r\n\*0/);
       expect(runRepeated(harness, words, 30)).to.match(/^-ERR a transaction may have at most/);
     }
+    // Each of these fails, after it has read an element.
+    const reply = runRepeated(harness, ['SORT_RO', 'list'], 200);
+    expect(reply).to.match(/^-ERR a transaction may have at most/);
   });
 });
 

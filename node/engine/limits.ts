@@ -212,6 +212,8 @@ export const engineLimits = {
   sortedLookupsMax: 2048,
   /** Texts that SORT compares or returns. */
   sortedBytesMax: 4_194_304,
+  /** Work to parse the numbers of SORT, which takes about 8 ms. Only very long or huge numbers count. */
+  sortedWorkMax: 16_384,
   /** HSCAN and its relatives return collections of up to this number of elements at once. */
   scannedElementsMin: 1000,
   /** Elements of a large collection that one call returns, and their length. This takes about 1 ms. */

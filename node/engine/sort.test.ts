@@ -34,6 +34,19 @@ describe('SORT', () => {
     );
   });
 
+  it('parses weights for a limited time', () => {
+    run(harness, ['RPUSH', '{t}same', ...Array<string>(2000).fill('x')]);
+    for (const [weight, error] of [
+      [`${' '.repeat(1e6)}1`, /^-ERR One or more scores can't be converted/],
+      [`${' '.repeat(5000)}1`, /^-ERR SORT may order/],
+      ['1e300', /^-ERR SORT may order/],
+      ['1234567.125', /^\*1\r\n/],
+    ] as const) {
+      run(harness, ['SET', '{t}weight-x', weight]);
+      expect(sort('{t}same BY {t}weight-* LIMIT 0 1')).to.match(error);
+    }
+  });
+
   it('stores a list, which replaces the value of its key', () => {
     run(harness, ['SET', '{t}target', 'old', 'EX', '100']);
     expect(sort('{t}s GET {t}h*->age STORE {t}target')).to.equal(':4\r\n');

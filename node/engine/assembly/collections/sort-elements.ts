@@ -10,11 +10,13 @@ import {
   SORTED_BYTES_MAX,
   SORTED_ELEMENTS_MAX,
   SORTED_LOOKUPS_MAX,
+  SORTED_WORK_MAX,
 } from '../generated/constants';
 import { numberScratch, Thread } from '../arena-layout';
 import { fail, failOutOfMemory, PROCEED } from '../commands/command-access';
+import { countDecimalWork } from '../commands/decimal-work';
 import { copyBytes } from '../memory/bytes';
-import { doubleOf, LongDouble, parseLongDouble, WORK_BYTES } from '../resp/long-double';
+import { doubleOf, LongDouble, parseLongDouble, TEXT_BYTES, WORK_BYTES } from '../resp/long-double';
 import { dropBlob, makeBuffer } from '../twin/record';
 import { TYPE_SET } from '../twin/record-type';
 import { Shard } from '../twin/shard';
@@ -38,6 +40,8 @@ class Entry {
 const ENTRY_BYTES: u32 = <u32>offsetof<Entry>();
 /** Room for the text of an integer, and for a copy in steps of 16 bytes. */
 const TEXT_SLACK: u32 = 24;
+/** Of two. */
+const ORDINARY_EXPONENT_MAX = 128;
 
 // @ts-ignore: decorator
 @inline
@@ -88,11 +92,13 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
   // Numbers need an address that is a multiple of 8.
   sorter.work = (sorter.spare + count * 4 + 7) & ~7;
   sorter.texts = sorter.work + WORK_BYTES;
-  if (!fillEntries(thread, shard, side, target, width)) {
+  thread.work += count + <u32>(textBytes >> 12);
+  const workLimit = thread.work + SORTED_WORK_MAX;
+  if (!fillEntries(thread, shard, side, target, width, workLimit)) {
     dropBlob(thread, entries);
+    if (thread.work > workLimit) return failLongSort(thread);
     return fail(thread, MESSAGE_NOT_A_WEIGHT, MESSAGE_NOT_A_WEIGHT_LENGTH);
   }
-  thread.work += count + <u32>(textBytes >> 12);
   if (!sorter.isUnsorted) mergeSort(thread, sorter, count);
   else if (type != TYPE_SET && sorter.isDescending) reverseList(sorter.list, count);
   return PROCEED;
@@ -125,8 +131,8 @@ function bytesOfTexts(thread: Thread, shard: Shard, side: Side, target: Target, 
   return bytes;
 }
 
-/** Returns false if a weight is no number. */
-function fillEntries(thread: Thread, shard: Shard, side: Side, target: Target, width: u32): bool {
+/** Returns false if a weight is no number, or if the work of the thread has passed a limit. */
+function fillEntries(thread: Thread, shard: Shard, side: Side, target: Target, width: u32, workLimit: u32): bool {
   const sorter = sorterOf(thread);
   let entry = changetype<Entry>(sorter.entries);
   let list = sorter.list;
@@ -140,6 +146,7 @@ function fillEntries(thread: Thread, shard: Shard, side: Side, target: Target, w
       store<u32>(list, toReference(changetype<usize>(entry)));
       list += 4;
       if (!sorter.isUnsorted && !weighElement(thread, shard, side, sorter, entry)) return false;
+      if (thread.work > workLimit) return false;
       entry = changetype<Entry>(changetype<usize>(entry) + ENTRY_BYTES);
     }
   } while (selectNext(target));
@@ -169,19 +176,23 @@ function weighElement(thread: Thread, shard: Shard, side: Side, sorter: Sorter, 
       sorter.texts += thread.length;
     }
   }
-  return sorter.isAlpha ? true : parseWeight(sorter, entry);
+  return sorter.isAlpha ? true : parseWeight(thread, sorter, entry);
 }
 
 /** Parses a weight as strtod does: spaces can precede it, and a zero byte ends it. An empty text is 0. */
-function parseWeight(sorter: Sorter, entry: Entry): bool {
+function parseWeight(thread: Thread, sorter: Sorter, entry: Entry): bool {
   const text = entry.text;
   let end: u32 = 0;
-  while (end < entry.length && load<u8>(text + end) != 0) end++;
-  if (end == 0) return true;
+  while (end < min(entry.length, TEXT_BYTES) && load<u8>(text + end) != 0) end++;
+  thread.work += end >> 6;
+  if (end == 0 || end == TEXT_BYTES) return end == 0;
   let start: u32 = 0;
   while (start < end && isSpace(load<u8>(text + start))) start++;
   const number = changetype<LongDouble>(sorter.work);
-  if (!parseLongDouble(text + start, end - start, number, sorter.work + 32)) return false;
+  const isNumber = parseLongDouble(text + start, end - start, number, sorter.work + 32);
+  // Ordinary numbers are counted with their elements.
+  if (abs(number.exponent) > ORDINARY_EXPONENT_MAX) countDecimalWork(thread, number);
+  if (!isNumber) return false;
   entry.score = doubleOf(number);
   return number.infinite != 0 || entry.score - entry.score == 0;
 }

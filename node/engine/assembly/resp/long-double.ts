@@ -28,7 +28,7 @@ export const WORK_BYTES: u32 = 8192;
 export const DECIMAL_BYTES_MAX: u32 = 5000;
 
 /** Redis accepts texts of fewer bytes only. */
-const TEXT_BYTES: u32 = 5120;
+export const TEXT_BYTES: u32 = 5120;
 /** Further digits only decide whether a number is exactly between two others. */
 const DIGITS_MAX: u32 = 200;
 /** Values from 2 ** 16384 on are infinite. */
