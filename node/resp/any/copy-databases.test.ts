@@ -162,6 +162,24 @@ describe('commands for two databases on the port any', () => {
     });
   }
 
+  for (const [count, bytes] of [
+    [60_000, 110],
+    [10_500, 1_000],
+    [15_000, 1_000],
+  ] as const) {
+    it(`MOVE of ${count} elements with ${bytes} bytes, which are near the limits of one step`, async () => {
+      await using served = await serveAny(1, { budgetBytes: 256 * 2 ** 20 });
+      await using client = await RawClient.connect(served.ports[0] ?? 0);
+      const values = Array<string>(500).fill('v'.repeat(bytes));
+      for (let left = count; left > 0; left -= 500) {
+        await runCommand(client, 'RPUSH', 'a', ...values);
+      }
+      await client.expect(['MOVE', 'a', '1'], ':1\r\n');
+      await client.expect(['SELECT', '1'], '+OK\r\n');
+      await client.expect(['LLEN', 'a'], `:${count}\r\n`);
+    }).timeout(60_000);
+  }
+
   it('MOVE of a long list begins again if its unfinished copy is removed, as by an eviction', async () => {
     await using served = await serveAny(2);
     await using client = await RawClient.connect(served.ports[0] ?? 0);

@@ -44,6 +44,7 @@ async function copy(
       ...([call, from, ['WATCHVERSION', from.key, version], ['MULTI']] as const),
       ...([['DUMP', from.key], ['PEXPIRETIME', from.key], ['EXEC']] as const),
     );
+    if (isTooLong(read)) return await copyElements(call, from, to, replaces);
     if (isError(read)) return read;
     // The key has changed since its version was read.
     if (isNull(read)) continue;

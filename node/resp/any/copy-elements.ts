@@ -31,7 +31,10 @@ const zero = Buffer.from(':0\r\n');
 const alwaysChanged = Buffer.from(
   '-TRYAGAIN the collection changes all the time, try again later\r\n',
 );
-const longReplies = [messages.LONG_LIST, messages.LONG_COPY].map((text) => Buffer.from(text));
+const { LONG_LIST, LONG_COPY, LONG_REPLY, LONG_TRANSACTION } = messages;
+const longReplies = [LONG_LIST, LONG_COPY, LONG_REPLY, LONG_TRANSACTION].map((text) =>
+  Buffer.from(text),
+);
 
 /** Whether a command was refused because a collection is too long for one step. */
 export const isTooLong = (reply: Buffer): boolean => longReplies.some((text) => text.equals(reply));

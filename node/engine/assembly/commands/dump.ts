@@ -43,7 +43,6 @@ import { dropBlob, isExpired, makeBuffer, valueBytes, valueLength } from '../twi
 import { isCollection, TYPE_STRING, typeOf } from '../twin/record-type';
 import {
   cellOfArgument,
-  countValueWork,
   fail,
   failKeyTooLong,
   failOutOfMemory,
@@ -100,7 +99,6 @@ export function dump(thread: Thread): i32 {
     return PROCEED;
   }
   if (isCollection(record)) countListWork(thread, targetOf(thread));
-  countValueWork(thread, bytes);
   const room = bytes + HEADER_BYTES_MAX + FOOTER_BYTES;
   if (!isSentDirectly(thread, room)) {
     if (thread.out + room + 64 > thread.outLimit) return STOP_OUTPUT_FULL;
