@@ -175,6 +175,14 @@ describe('users of gRPC', () => {
       });
     }
 
+    it('can begin a connection with a flood of their own', async () => {
+      const streams = Array.from({ length: 120 }, () =>
+        request('/rdb.v1.Cluster/Stats', 'ops:secret').end(Buffer.alloc(5)).resume(),
+      );
+      await Promise.all(streams.map((one) => new Promise((resolve) => one.once('close', resolve))));
+      expect(session.destroyed || session.closed).to.equal(false);
+    });
+
     it('have memory for their own', async () => {
       for (let count = 0; count < 10; count++) {
         const watch = request('/grpc.health.v1.Health/Watch');

@@ -41,13 +41,16 @@ export class StrangerCalls implements Disposable {
     this.#counts.set(session, count);
     this.#total++;
     if (this.#total <= strangerCallsMax || count <= strangerCallsOfConnection) return;
-    // grpc-js gets this call in the next tick, and throws if it can't answer it. Microtasks run after that.
-    const { remoteAddress = '' } = session.socket;
-    queueMicrotask(() => {
-      session.destroy();
-      this.#options.onFlood(remoteAddress);
-    });
+    // grpc-js gets the calls in the next tick. It then checks their login, and throws if it can't answer them.
+    queueMicrotask(() => this.#closeStranger(session));
   };
+
+  #closeStranger(session: Http2Session): void {
+    if (session.destroyed || !this.#options.isStranger(session)) return;
+    const { remoteAddress = '' } = session.socket;
+    session.destroy();
+    this.#options.onFlood(remoteAddress);
+  }
 
   [Symbol.dispose](): void {
     unsubscribe(channel, this.#countCall);
