@@ -242,10 +242,6 @@ export class ClientChunk {
   }
 
   #sendRest(): void {
-    if (this.isGone) {
-      this.abandon();
-      return;
-    }
     const requests = this.#makeRequests(this.#delivered);
     // If long replies wait already, only the first missing one helps to pass them on.
     this.#send(this.#heldBytes > serverLimits.requestReplyBytes ? requests.slice(0, 1) : requests);

@@ -120,7 +120,8 @@ describe('reads with more keys than one command can have', () => {
     await using served = await serveAny(1, { users });
     await using client = await logIn(served.ports[0], 'tenant');
     await client.expect(['SET', 'a', 'v'.repeat(10_000)], '+OK\r\n');
-    await client.expect(['MGET', ...Array<string>(20_000).fill('a')], messages.TOO_MANY_ARGUMENTS);
+    client.command('MGET', ...Array<string>(20_000).fill('a'));
+    expect(await client.line()).to.match(/^-ERR there is no room for so many keys/);
     expect(served.nodes[0]?.statistics.sum('forwardedReplyBytes')).to.equal(0);
   });
 });

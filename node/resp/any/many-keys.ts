@@ -3,7 +3,6 @@
  * read or delete all of them with one command. The port `any` runs it in steps, and other commands can run in between.
  */
 import type { CommandRow } from '../../engine/redis-commands.ts';
-import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import { isError } from './ask-leader.ts';
@@ -21,7 +20,9 @@ export interface StepsOptions {
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
 const noReply = new Uint8Array(0);
-const tooManyKeys = Buffer.from(messages.TOO_MANY_ARGUMENTS);
+const noRoom = Buffer.from(
+  '-ERR there is no room for so many keys or their values: send several commands\r\n',
+);
 
 /**
  * Returns the reply, or the first error. The keys of earlier steps stay deleted then.
@@ -31,14 +32,14 @@ export async function runInSteps(options: StepsOptions, command: Uint8Array): Pr
   const { runner, router, row } = options;
   const { allowance, time } = runner.context;
   const { length } = command;
-  if (!allowance.takeBytes('heap', length)) return tooManyKeys;
+  if (!allowance.takeBytes('heap', length)) return noRoom;
   const replies: Uint8Array[] = [];
   let heldBytes = 0;
   try {
     for (const step of cutIntoSteps(row.name, Buffer.from(command))) {
       await time.nextTurn();
       // The next step would wait for room that this command holds.
-      if (heldBytes > serverLimits.anyRepliesBytes && router.isCrowded) return tooManyKeys;
+      if (heldBytes > serverLimits.anyRepliesBytes && router.isCrowded) return noRoom;
       const reply = runner.owner.isClosed ? noReply : await runStep(options, step);
       if (isError(reply)) return reply;
       replies.push(reply);
