@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
+import { serveAny } from '../server/testing/serve-any.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
 import { CommandReader } from './any/command-reader.ts';
 
@@ -59,6 +60,14 @@ describe('the checks of commands', () => {
       expect(mostInTurn).to.be.below(lines / 2);
     }).timeout(60_000);
   }
+
+  it('are not needed on the port any, which also reads each part of a long command once', async () => {
+    await using served = await serveAny(1);
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const values = Array<string>(8_000).fill('v'.repeat(500));
+    const reads = await countReads(() => client.expect(['RPUSH', 'list', ...values], ':8000\r\n'));
+    expect(reads).to.be.below(30);
+  }).timeout(60_000);
 
   it('continue where they were when the next part of a long command arrives', async () => {
     await using served = await serveResp({ users });

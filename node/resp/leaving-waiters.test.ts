@@ -1,5 +1,5 @@
 /** A command that waits for elements must take none that its client can't receive. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { serverLimits } from '../runtime/limits.ts';
@@ -58,6 +58,23 @@ describe('a client that waits for elements', () => {
     await expectKeptElement(port);
   });
 
+  it('is like one that waits for replicas, which is also closed then', async () => {
+    await using served = await serveAny(1, { shards: 1 });
+    const { port, services, statistics } = firstNode(served);
+    await using client = await RawClient.connect(port);
+    const { time } = services;
+    const { isOverAfter } = time;
+    time.isOverAfter = () => {
+      time.isOverAfter = isOverAfter;
+      return true;
+    };
+    client.command('WAIT', '9', '0');
+    await until(() => statistics.sum('inputBytes') > 0);
+    for (let turn = 0; turn < 5; turn++) await nextTurn();
+    client.socket.end();
+    expect(await client.rest()).to.equal('');
+  });
+
   it('is closed when it leaves after it has sent a command during the first attempt', async () => {
     await using served = await serveAny(1, { shards: 1 });
     const { port, statistics } = firstNode(served);
@@ -101,6 +118,24 @@ describe('a client that waits for elements', () => {
       client.command('INCR', 'k').command('EXPIRE', key, '9').command('GET', 'k').socket.end();
       expect(await client.rest()).to.match(/^(-CLUSTERDOWN .*\r\n){3}$/);
     }
+  });
+
+  it('takes no element if it has left while an earlier command waited for a leader', async () => {
+    await using served = await serveAny(1, {
+      settings: { promiseMilliseconds: 60_000 },
+      shards: 1,
+    });
+    const { port, statistics } = firstNode(served);
+    await using other = await RawClient.connect(port);
+    await other.expect(['RPUSH', 'k', '1'], ':1\r\n');
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    served.lead(0, undefined);
+    client.command('GET', 'a').command('BLPOP', 'k', '0').command('WAIT', '9', '0').socket.end();
+    await until(() => statistics.sum('repeatedRequests') > 0);
+    await sleep(2 * serverLimits.abandonedWriteMs);
+    served.lead(0, 0);
+    expect(await client.rest()).to.match(/^\$-1\r\n-ERR the client has closed .*\r\n:\d\r\n$/);
+    await other.expect(['LLEN', 'k'], ':1\r\n');
   });
 
   it('gets the reply to an attempt that runs when its node ends', async () => {

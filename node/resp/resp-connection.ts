@@ -192,8 +192,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       if (held.length > 0 && (isPaused || this.#begunMs === 0)) {
         this.#begunMs = this.#context.clock.monotonicMs();
       }
-    } else if (!this.#context.waiting.isAsleep(client.waiting)) return;
-    // A command that waits for elements must also notice the end of its client. Otherwise it takes one for nobody.
+    } else if (!client.isDelayed && !this.#context.waiting.isAsleep(client.waiting)) return;
+    // A command that waits must notice the end of its client. Otherwise it takes an element for nobody, or waits for ever.
     if (this.#ended) this.finish();
     else if (isPaused && (runs || client.readsWhileWaiting(held.length))) this.#socket.resume();
   }

@@ -17,7 +17,7 @@ import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
 import { findClusterCommand } from './cluster-commands.ts';
-import { CommandReader } from './command-reader.ts';
+import { type CommandPart, CommandReader } from './command-reader.ts';
 import { executeTransaction } from './execute-transaction.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
@@ -29,6 +29,8 @@ import { explainSeveralSlots, severalSlots } from './several-slots.ts';
 import { WatchedKeys } from './watched-keys.ts';
 
 const reader = new CommandReader();
+const clientHasLeft =
+  '-ERR the client has closed its connection, so the command takes no element\r\n';
 
 /** More would use too many numbers of a session. */
 const watchedAtOnceMax = 512;
@@ -61,59 +63,36 @@ export class AnyRunner extends CommandRunner {
     let at = 0;
     let commands = 0;
     this.needed = 0;
-    this.part = undefined;
     if (atOnce) this.blocked = undefined;
     while (at < end && owner.runs) {
       const bytes = context.engine.view(base, end);
-      const row = this.#transactionRow(bytes, at);
-      if (row !== undefined) {
-        const command = bytes.subarray(at, reader.end);
-        at = reader.end;
-        commands += this.#runTransactional(row, command);
-        continue;
-      }
-      const chunk = ClientChunk.take();
-      const chunkEnd = readChunk(this.#options, chunk, bytes, at);
-      if (chunk.count > 0) {
-        at = chunkEnd;
-        commands += this.#runChunk(chunk);
-        continue;
-      }
-      chunk.release();
-      const published = this.#publish(bytes, at, atOnce);
-      if (published !== undefined) {
-        at = published.end;
-        commands += published.replied;
-        continue;
-      }
-      const waited = this.#runBlocking(bytes, at);
-      if (waited !== undefined) {
-        at = reader.end;
-        commands += waited;
-        continue;
-      }
-      const command = this.#clusterCommand(bytes, at);
-      if (command !== undefined) {
-        // The command can let other clients continue, which use the same reader.
-        at = reader.end;
-        this.#runClusterCommand(command);
-        continue;
-      }
-      const length = frameEnd(bytes, at, end);
-      if (length >= 0 && this.#beginSteps(bytes.subarray(at, length))) {
-        at = length;
-        continue;
-      }
-      const limit = length < 0 ? end : length;
-      const inline = length < 0 ? undefined : readInline(bytes, at, limit);
-      const done = inline === undefined ? undefined : this.#runInline(inline);
-      if (done !== undefined) {
-        at = limit;
-        commands += done;
-        continue;
+      let limit = end;
+      let part: CommandPart | undefined;
+      if (this.#readFrame(bytes, at)) {
+        limit = reader.end;
+        const ran = this.#runFrame(bytes, at, atOnce);
+        if (ran !== undefined) {
+          at = ran.end;
+          commands += ran.replied;
+          continue;
+        }
+      } else if (reader.needed > 0) {
+        part = reader.part;
+      } else {
+        const length = frameEnd(bytes, at, end);
+        const inline = length < 0 ? undefined : readInline(bytes, at, length);
+        const ran =
+          inline && reader.read(inline, 0, inline.length) && this.#runFrame(inline, 0, true);
+        if (length >= 0) limit = length;
+        if (ran) {
+          at = limit;
+          commands += ran.replied;
+          continue;
+        }
       }
       commands += super.run(base + at, limit - at, nowMs, monotonicMs, atOnce);
       at += this.consumed;
+      if (this.consumed === 0) this.part = part;
       // If the time for clients is over, the engine has not run, and still has the part from before.
       this.#engineHasPart ||= this.needed > 0;
       // Another user can have other rights.
@@ -123,9 +102,43 @@ export class AnyRunner extends CommandRunner {
     return commands;
   }
 
-  /** Returns the row of the next command if it belongs to a transaction. */
-  #transactionRow(bytes: Uint8Array, start: number): CommandRow | undefined {
-    if (!reader.read(bytes, start, bytes.length)) return undefined;
+  /** Reads the next command into the reader. A long one arrives in many chunks, and each part is read only once. */
+  #readFrame(bytes: Uint8Array, start: number): boolean {
+    const { part } = this;
+    this.part = undefined;
+    if (part !== undefined && !reader.readRest(bytes, part)) return false;
+    return reader.read(bytes, start, bytes.length);
+  }
+
+  /**
+   * Runs the command in the reader if it has keys, belongs to a transaction or covers the cluster. The next ones can run
+   * with it. Undefined: the command runs on this node.
+   */
+  #runFrame(bytes: Uint8Array, start: number, atOnce: boolean): Ran | undefined {
+    // A command can let other clients continue, which use the same reader.
+    const { end } = reader;
+    const row = this.#transactionRow();
+    if (row !== undefined) {
+      return { end, replied: this.#runTransactional(row, bytes.subarray(start, end)) };
+    }
+    if (reader.hasTooManyArguments) {
+      return this.#beginSteps(bytes.subarray(start, end)) ? { end, replied: 0 } : undefined;
+    }
+    const chunk = ClientChunk.take();
+    const chunkEnd = readChunk(this.#options, chunk, bytes, start);
+    if (chunk.count > 0) return { end: chunkEnd, replied: this.#runChunk(chunk) };
+    chunk.release();
+    if (publishes(reader)) return this.#publish(bytes, start, atOnce);
+    const replied = this.#runBlocking(bytes.subarray(start, end));
+    if (replied !== undefined) return { end, replied };
+    const command = this.#clusterCommand();
+    if (command === undefined) return undefined;
+    this.#runClusterCommand(command);
+    return { end, replied: 0 };
+  }
+
+  /** Returns the row of the command in the reader if it belongs to a transaction. */
+  #transactionRow(): CommandRow | undefined {
     const row = reader.row();
     if (row === undefined || !fits(row.arity, reader.count)) {
       // The engine replies with the error.
@@ -264,51 +277,34 @@ export class AnyRunner extends CommandRunner {
     running.isHere = false;
   }
 
-  /** Returns the next command if it covers the whole cluster. */
-  #clusterCommand(bytes: Uint8Array, start: number): ClusterCommand | undefined {
-    if (!reader.read(bytes, start, bytes.length)) return undefined;
+  /** Returns the command in the reader if it covers the whole cluster. */
+  #clusterCommand(): ClusterCommand | undefined {
     const row = reader.row();
     if (row === undefined || !fits(row.arity, reader.count)) return undefined;
     const subcommand = reader.count > 1 ? reader.argument(1) : undefined;
     return findClusterCommand(row.name, subcommand);
   }
 
-  /**
-   * Runs a command if it has keys, belongs to a transaction or covers the cluster. Returns the number of commands that have
-   * their replies already. Undefined: the command runs on this node.
-   */
-  #runInline(command: Buffer): number | undefined {
-    const row = this.#transactionRow(command, 0);
-    if (row !== undefined) return this.#runTransactional(row, command);
-    const chunk = ClientChunk.take();
-    readChunk(this.#options, chunk, command, 0);
-    if (chunk.count > 0) return this.#runChunk(chunk);
-    chunk.release();
-    const published = this.#publish(command, 0, true);
-    if (published !== undefined) return published.replied;
-    const waited = this.#runBlocking(command, 0);
-    if (waited !== undefined) return waited;
-    const clusterCommand = this.#clusterCommand(command, 0);
-    if (clusterCommand === undefined) return undefined;
-    this.#runClusterCommand(clusterCommand);
-    return 0;
-  }
-
-  /** Runs the next command if it waits for elements. Returns as `#runInline`. */
-  #runBlocking(bytes: Uint8Array, start: number): number | undefined {
+  /** Runs the command in the reader if it waits for elements. Returns the number of commands that have their replies already. */
+  #runBlocking(command: Uint8Array): number | undefined {
     const { client, context } = this.#options;
-    if (!reader.read(bytes, start, bytes.length)) return undefined;
     const row = reader.row();
     if (row === undefined || !fits(row.arity, reader.count)) return undefined;
     const timeoutMs = waitingTimeMs(row, reader);
     if (timeoutMs === undefined) return undefined;
+    // It has waited behind another command, and would take an element for nobody.
+    const ageMs = context.clock.monotonicMs() - this.arrivedMs;
+    if (client.hasLeft && this.arrivedMs > 0 && ageMs > serverLimits.abandonedWriteMs) {
+      this.#replyNow(clientHasLeft);
+      return 1;
+    }
     client.lastCommand = row.name.toLowerCase();
     const slot = reader.routingSlot(row, client.database) ?? 0;
     client.recordWrite(context.engine.shardOfSlot(slot));
     const running = this.#beginWaiting(1);
     const request = new BlockingRequest({
       ...{ runner: this.#options, router: this.#router, slot },
-      command: Buffer.from(bytes.subarray(start, reader.end)),
+      command: Buffer.from(command),
       queue: queueOf(row, reader, client.database),
       timeoutMs,
       onReplies: (all) => {
@@ -324,16 +320,8 @@ export class AnyRunner extends CommandRunner {
     return this.blocked === 'waiting' ? 0 : 1;
   }
 
-  /**
-   * Runs the next commands if they publish messages. Returns their end, and how many have their replies already. Undefined:
-   * the next command does something else.
-   */
-  #publish(
-    bytes: Uint8Array,
-    start: number,
-    atOnce: boolean,
-  ): { readonly end: number; readonly replied: number } | undefined {
-    if (!reader.read(bytes, start, bytes.length) || !publishes(reader)) return undefined;
+  /** Runs the command in the reader, and the next ones that publish messages, too. */
+  #publish(bytes: Uint8Array, start: number, atOnce: boolean): Ran {
     const { client, context } = this.#options;
     if (!atOnce && this.mustWaitForTurn()) {
       this.waitForTurn();
@@ -368,11 +356,10 @@ export class AnyRunner extends CommandRunner {
     void command(call).then((replies) => this.#deliverOwn(replies, running));
   }
 
-  /** Returns false unless the command has more keys than the engine accepts, and can run in steps. */
+  /** For a command in the reader with more keys than the engine accepts. Returns false unless it can run in steps. */
   #beginSteps(command: Uint8Array): boolean {
-    if (this.#transaction !== undefined || !reader.read(command, 0, command.length)) return false;
     const row = reader.manyKeysRow();
-    if (row === undefined) return false;
+    if (this.#transaction !== undefined || row === undefined) return false;
     const running = this.#beginWaiting(1);
     running.isHere = false;
     void runInSteps({ runner: this.#options, router: this.#router, row }, command).then((reply) =>
@@ -466,6 +453,14 @@ export class AnyRunner extends CommandRunner {
     this.blocked = 'waiting';
     rest.continue();
   }
+}
+
+/** Commands that have begun to run. */
+interface Ran {
+  /** Offset behind the last one. */
+  readonly end: number;
+  /** How many have their replies already. */
+  readonly replied: number;
 }
 
 /** Commands that wait for their replies. */

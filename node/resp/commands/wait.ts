@@ -27,6 +27,7 @@ export const wait: ServerCommand = {
     }
     const { client } = connection;
     const count = (): number => replicasOf(services, client.writtenShards);
+    if (client.hasLeft || count() >= wanted) return reply.integer(count());
     client.isDelayed = true;
     await until(() => count() >= wanted, {
       topology: services.topology,
@@ -60,7 +61,6 @@ async function until(
     readonly signal: AbortSignal;
   },
 ): Promise<void> {
-  if (test()) return;
   const done = Promise.withResolvers<void>();
   const unsubscribe = topology.subscribe(() => {
     if (test()) done.resolve();
