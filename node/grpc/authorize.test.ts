@@ -161,20 +161,6 @@ describe('users of gRPC', () => {
       expect(await run('team:word', 'team:1')).to.equal('ok');
     });
 
-    for (const path of ['/rdb.v1.KeyValue/Get', '/unknown']) {
-      it(`keep their connections, while a flood of ${path} closes those of strangers`, async () => {
-        const closed = new Promise((resolve) => session.once('close', resolve));
-        const second = connect(`http://${harness.address}`).on('error', () => undefined);
-        await once(second, 'remoteSettings');
-        const secondClosed = new Promise((resolve) => second.once('close', resolve));
-        await run('ops:secret', 'a');
-        const own = Array.from({ length: 300 }, () => run('ops:secret', 'a'));
-        for (let count = 0; count < 2_000; count++) request(path).end().resume();
-        await Promise.all([closed, secondClosed]);
-        expect([...new Set(await Promise.all(own))]).not.to.match(/UNAVAILABLE|CANCELLED/);
-      });
-    }
-
     it('can begin a connection with a flood of their own', async () => {
       const streams = Array.from({ length: 120 }, () =>
         request('/rdb.v1.Cluster/Stats', 'ops:secret').end(Buffer.alloc(5)).resume(),
@@ -192,5 +178,20 @@ describe('users of gRPC', () => {
       expect(harness.server.callBytes()).to.be.within(1, callBytesMax / 16);
       expect(await run('ops:secret', 'a')).to.equal('ok');
     });
+
+    // These come last, because other strangers can lose their connections for a moment after a flood.
+    for (const path of ['/rdb.v1.KeyValue/Get', '/unknown']) {
+      it(`keep their connections, while a flood of ${path} closes those of strangers`, async () => {
+        const closed = new Promise((resolve) => session.once('close', resolve));
+        const second = connect(`http://${harness.address}`).on('error', () => undefined);
+        await once(second, 'remoteSettings');
+        const secondClosed = new Promise((resolve) => second.once('close', resolve));
+        await run('ops:secret', 'a');
+        const own = Array.from({ length: 300 }, () => run('ops:secret', 'a'));
+        for (let count = 0; count < 2_000; count++) request(path).end().resume();
+        await Promise.all([closed, secondClosed]);
+        expect([...new Set(await Promise.all(own))]).not.to.match(/UNAVAILABLE|CANCELLED/);
+      });
+    }
   });
 });

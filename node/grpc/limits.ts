@@ -91,7 +91,7 @@ export const callBytes = 8 * 1024;
 export const strangersShare = 1 / 16;
 /**
  * Calls of all connections without a login in one period, which take about 10 ms. After that, a connection is closed unless
- * it has only a few. The first calls of a user count, too, but its connection stays.
+ * it has only a few.
  */
 export const strangerCallsMax = 100;
 export const strangerCallsOfConnection = 2;

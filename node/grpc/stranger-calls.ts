@@ -25,12 +25,24 @@ export class StrangerCalls implements Disposable {
 
   constructor(options: StrangerCallsOptions) {
     this.#options = options;
-    subscribe(channel, this.#countCall);
+    subscribe(channel, this.#onCall);
   }
 
-  readonly #countCall = (message: unknown): void => {
+  readonly #onCall = (message: unknown): void => {
     const { session } = (message as { readonly stream: ServerHttp2Stream }).stream;
-    if (session === undefined || session.destroyed || !this.#options.isStranger(session)) return;
+    if (session === undefined || !this.#isStranger(session)) return;
+    // grpc-js gets the call in the next tick. It then checks the login, and throws if it can't answer.
+    queueMicrotask(() => {
+      if (this.#isStranger(session) && this.#countCall(session)) this.#close(session);
+    });
+  };
+
+  #isStranger(session: Http2Session): boolean {
+    return !session.destroyed && this.#options.isStranger(session);
+  }
+
+  /** Returns true if the call is a part of a flood. */
+  #countCall(session: Http2Session): boolean {
     const nowMs = this.#options.monotonicMs();
     if (nowMs >= this.#periodEndMs) {
       this.#periodEndMs = nowMs + strangerPeriodMs;
@@ -39,20 +51,16 @@ export class StrangerCalls implements Disposable {
     }
     const count = (this.#counts.get(session) ?? 0) + 1;
     this.#counts.set(session, count);
-    this.#total++;
-    if (this.#total <= strangerCallsMax || count <= strangerCallsOfConnection) return;
-    // grpc-js gets the calls in the next tick. It then checks their login, and throws if it can't answer them.
-    queueMicrotask(() => this.#closeStranger(session));
-  };
+    return ++this.#total > strangerCallsMax && count > strangerCallsOfConnection;
+  }
 
-  #closeStranger(session: Http2Session): void {
-    if (session.destroyed || !this.#options.isStranger(session)) return;
+  #close(session: Http2Session): void {
     const { remoteAddress = '' } = session.socket;
     session.destroy();
     this.#options.onFlood(remoteAddress);
   }
 
   [Symbol.dispose](): void {
-    unsubscribe(channel, this.#countCall);
+    unsubscribe(channel, this.#onCall);
   }
 }
