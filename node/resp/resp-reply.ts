@@ -4,16 +4,6 @@ import { errorCodeIndex } from '../runtime/error-codes.ts';
 /** Initial buffer size, in bytes. Most replies fit. */
 const firstBytes = 256;
 
-/** Replaces line ends with spaces. Each character is a byte. `replace` would need 0.4 s for two million of them. */
-export function toOneLine(text: string): string {
-  if (!/[\r\n]/.test(text)) return text;
-  const bytes = Buffer.from(text, 'latin1');
-  for (let at = 0; at < bytes.length; at++) {
-    if (bytes[at] === 0x0a || bytes[at] === 0x0d) bytes[at] = 0x20;
-  }
-  return bytes.toString('latin1');
-}
-
 export class Reply {
   #protocol: 2 | 3;
   /**
@@ -62,7 +52,7 @@ export class Reply {
   error(text: string): void {
     this.#failed = true;
     this.#errorCode = errorCodeIndex(text);
-    this.#copy(Buffer.from(`-${toOneLine(text)}\r\n`, 'latin1'));
+    this.#copy(Buffer.from(`-${text.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1'));
   }
 
   integer(value: number | bigint): void {

@@ -1,6 +1,5 @@
 /** Converts replies of commands to Lua values, and the result of a script to a reply, as Redis does. */
 import type { ScriptCalls } from '../engine/script-calls.ts';
-import { toOneLine } from '../resp/resp-reply.ts';
 import { jsonNull } from './lua/cjson-library.ts';
 import { spendBytes, spendSteps } from './lua/lua-state.ts';
 import { LuaTable, tableOf } from './lua/lua-table.ts';
@@ -138,6 +137,16 @@ export function encodeResult(value: LuaValue, versions: ReplyVersions, depth = 0
 function countCopy(text: string): string {
   spendBytes(text.length);
   return text;
+}
+
+/** Replaces line ends with spaces. Each character is a byte. `replace` would need 0.4 s for two million of them. */
+function toOneLine(text: string): string {
+  if (!/[\r\n]/.test(text)) return text;
+  const bytes = Buffer.from(text, 'latin1');
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] === 0x0a || bytes[at] === 0x0d) bytes[at] = 0x20;
+  }
+  return bytes.toString('latin1');
 }
 
 /** As `toOneLine`, which looks at each character. */
