@@ -1,6 +1,6 @@
 /** A host with many shards, which no other node shares. */
 
-import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
+import { ManualScheduler } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import { MemoryLeases } from '@r-db/leases/memory-leases.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -20,7 +20,8 @@ const memory = { touched: 0, records: 0, index: 0, buffers: 0, reserved: 0, used
 
 describe('a host that begins to lead many shards', () => {
   it('sends heartbeats for several new leaderships together', async () => {
-    const leases = new MemoryLeases({ scheduler: realScheduler });
+    const scheduler = new ManualScheduler();
+    const leases = new MemoryLeases({ scheduler });
     for (let shard = 0; shard < shards; shard++) {
       storeShardLease(leases, { cluster, clusterId, shard, content: newContent([node]) });
     }
@@ -30,13 +31,12 @@ describe('a host that begins to lead many shards', () => {
         ...{ hashSeedCheck: 7n, version: 'test', contentFormat: 1 },
       },
       keys: [Buffer.alloc(32, 'key')],
-      scheduler: realScheduler,
+      scheduler,
       onRefused: () => {},
     });
     /** The host adjusts its time before each heartbeat. */
     const beatsMs: number[] = [];
     const led = new Set<number>();
-    const leadsAll = Promise.withResolvers<void>();
     await using host = new ShardHost({
       ...{ cluster, clusterId, shards, self: `${node}/${incarnation}`, totalLoss: 'Hold' },
       replication: { minInSync: 1, promiseMs: 3_000 },
@@ -45,7 +45,7 @@ describe('a host that begins to lead many shards', () => {
       shardTime: {
         nowMs: () => 0,
         followLeader: () => {},
-        adjust: () => beatsMs.push(realScheduler.nowMs()),
+        adjust: () => beatsMs.push(scheduler.nowMs()),
       },
       onResolved: () => {},
       onAbandoned: () => {},
@@ -54,18 +54,18 @@ describe('a host that begins to lead many shards', () => {
         memoryStatistics: () => ({ ...memory, budget: 2 ** 30 }),
       }),
       store: leases.client(node),
-      scheduler: realScheduler,
-      wallMs: () => Date.now(),
+      scheduler,
+      wallMs: () => scheduler.nowMs(),
       seed: 1,
       onReport: ({ shard, role }) => {
         if (role === 'leader') led.add(shard);
-        if (led.size === shards) leadsAll.resolve();
       },
     });
     host.start();
-    await leadsAll.promise;
+    const pauseMs = shards * limits.heartbeatShardMs;
+    while (led.size < shards) await scheduler.advance(1);
+    await scheduler.advance(pauseMs);
     const pausesMs = beatsMs.slice(1).map((beatMs, at) => beatMs - (beatsMs[at] ?? 0));
-    // Timers can fire a little early.
-    expect(Math.min(...pausesMs)).to.be.above((shards * limits.heartbeatShardMs) / 2);
+    expect(Math.min(...pausesMs)).to.be.closeTo(pauseMs, 0.001);
   });
 });
