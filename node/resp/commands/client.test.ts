@@ -39,6 +39,13 @@ describe('CLIENT', () => {
       ['CLIENT UNBLOCK 7 x', '-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR\r\n'],
     ]));
 
+  it('accepts all capabilities, as Valkey does', () =>
+    expectReplies([
+      ['CLIENT CAPA redirect', '+OK\r\n'],
+      ['CLIENT CAPA unknown REDIRECT', '+OK\r\n'],
+      ['CLIENT CAPA', "-ERR wrong number of arguments for 'client|capa' command\r\n"],
+    ]));
+
   it('shows and changes the state of the connection', () =>
     withClient(async (client) => {
       await client.expect(['CLIENT', 'GETNAME'], '$-1\r\n');

@@ -199,6 +199,18 @@ function onOff(name: string, help: string, field: 'noEvict' | 'noTouch'): Subcom
   };
 }
 
+/**
+ * Valkey ignores unknown capabilities. Its only one, `redirect`, concerns replicas outside of a
+ * cluster, and r_db has none.
+ */
+const capabilities: Subcommand = {
+  name: 'CAPA',
+  arity: -3,
+  usage: '<capability> [<capability> ...]',
+  help: ['Announce capabilities of the client. They have no effect in r_db.'],
+  run: ({ reply }) => reply.ok(),
+};
+
 const unblock: Subcommand = {
   name: 'UNBLOCK',
   arity: -3,
@@ -230,6 +242,7 @@ export const client = container('CLIENT', [
   getName,
   setName,
   setInfo,
+  capabilities,
   kill,
   replyMode,
   noEvict,

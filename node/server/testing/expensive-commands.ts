@@ -418,6 +418,7 @@ export const expensiveCommands: Readonly<Record<string, () => Buffer>> = {
   'CLIENT SETINFO': pipeline(5000, () => ['CLIENT', 'SETINFO', 'lib-name', 'n'.repeat(250)]),
   'CLIENT REPLY': pipeline(5000, () => ['CLIENT', 'REPLY', 'ON']),
   'CLIENT NO-EVICT': pipeline(5000, () => ['CLIENT', 'NO-EVICT', 'ON']),
+  'CLIENT CAPA': pipeline(5000, () => ['CLIENT', 'CAPA', 'redirect']),
   'CLIENT NO-TOUCH': pipeline(5000, () => ['CLIENT', 'NO-TOUCH', 'ON']),
   'CLIENT TRACKING': all(
     listen,
