@@ -110,6 +110,10 @@ export const clientMetrics: readonly MetricDefinition[] = [
     name: 'rdb_sent_bytes_total',
     help: 'Bytes sent to RESP clients.',
   }),
+  threadGauge('blockedClients', {
+    name: 'rdb_blocked_connections',
+    help: 'Connections that wait for elements, as with BLPOP or XREAD BLOCK. These are usually the idle workers of a queue.',
+  }),
   threadGauge('parked', {
     name: 'rdb_parked_connections',
     help: 'Connections whose next command waits for its shard.',

@@ -101,6 +101,19 @@ describe('metrics', () => {
     expect(body).to.contain('rdb_aborted_scripts_total{reason="memory"} 2\n');
   });
 
+  it('count a connection while it waits for elements', async () => {
+    await using served = await serveResp();
+    await using worker = await RawClient.connect(served.port);
+    await using producer = await RawClient.connect(served.port);
+    const readPage = async () => (await exposeMetrics(sources(served), false)).body;
+    worker.command('BLPOP', 'jobs', '0');
+    while (served.statistics.sum('blockedClients') === 0) await new Promise(setImmediate);
+    expect(await readPage()).to.contain('rdb_blocked_connections 1\n');
+    await producer.expect(['RPUSH', 'jobs', 'a'], ':1\r\n');
+    expect(await worker.line()).to.equal('*2');
+    expect(await readPage()).to.contain('rdb_blocked_connections 0\n');
+  });
+
   it('count each command of a pipeline, and slow ones after their end', async () => {
     await using served = await serveResp();
     await using client = await RawClient.connect(served.port);
