@@ -102,7 +102,7 @@ export class CommandGuard {
     let at = 0;
     let commands = 0;
     for (let step = 0; at < end && owner.runs; step++) {
-      if (this.#mustStop(step, atOnce) || this.#isStillIncomplete(bytes)) break;
+      if (this.#mustStop(step, atOnce) || this.#isStillIncomplete(bytes.subarray(at))) break;
       this.#failOutdatedTransaction();
       const permittedEnd = mayRunAll(client) ? end : this.#findPermitted(bytes, at);
       if (permittedEnd > at) {

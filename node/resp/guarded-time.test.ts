@@ -69,6 +69,19 @@ describe('the checks of commands', () => {
     expect(reads).to.be.below(30);
   }).timeout(60_000);
 
+  it('continue at the right place if the first part of a command arrives with the login', async () => {
+    await using served = await serveAny(1, { users });
+    const login = Buffer.concat([encode(['AUTH', 'secret']), encode(['SELECT', '1'])]);
+    // With one of these lengths, an offset from the start of the chunk also finds an argument.
+    for (let length = 1; length < login.length; length++) {
+      await using client = await RawClient.connect(served.ports[0] ?? 0);
+      const command = encode(['SET', 'k'.repeat(length), 'v'.repeat(100), 'EX', '60']);
+      client.send(Buffer.concat([login, command.subarray(0, -50)]));
+      expect([await client.line(), await client.line()]).to.deep.equal(['+OK', '+OK']);
+      expect(await client.send(command.subarray(-50)).line()).to.equal('+OK');
+    }
+  });
+
   it('continue where they were when the next part of a long command arrives', async () => {
     await using served = await serveResp({ users });
     await using client = await RawClient.connect(served.port);
