@@ -102,7 +102,7 @@ export class CommandGuard {
     let at = 0;
     let commands = 0;
     for (let step = 0; at < end && owner.runs; step++) {
-      if (this.#mustStop(step, atOnce) || this.#isStillIncomplete(bytes.subarray(at))) break;
+      if (this.#mustStop(step, atOnce) || this.#isStillIncomplete(bytes, at)) break;
       this.#failOutdatedTransaction();
       const permittedEnd = mayRunAll(client) ? end : this.#findPermitted(bytes, at);
       if (permittedEnd > at) {
@@ -142,10 +142,10 @@ export class CommandGuard {
   }
 
   /** A long command arrives in many chunks. Reading all its arguments for each of them would take seconds. */
-  #isStillIncomplete(bytes: Uint8Array): boolean {
+  #isStillIncomplete(bytes: Uint8Array, start: number): boolean {
     const { part } = this.#runner;
     this.#runner.part = undefined;
-    return part !== undefined && !reader.readRest(bytes, part) && this.#awaitRest();
+    return part !== undefined && !reader.readRest(bytes, start, part) && this.#awaitRest();
   }
 
   /** Returns false if the incomplete command in the reader is invalid or too long. */

@@ -106,7 +106,7 @@ export class AnyRunner extends CommandRunner {
   #readFrame(bytes: Uint8Array, start: number): boolean {
     const { part } = this;
     this.part = undefined;
-    if (part !== undefined && !reader.readRest(bytes, part)) return false;
+    if (part !== undefined && !reader.readRest(bytes, start, part)) return false;
     return reader.read(bytes, start, bytes.length);
   }
 

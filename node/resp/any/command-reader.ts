@@ -63,12 +63,12 @@ export class CommandReader {
     return this.#readArguments(start, 0, count);
   }
 
-  /** As `read`, for a command at offset 0 whose first part has been read. The arguments of that part are unknown afterwards. */
-  readRest(bytes: Uint8Array, { offset, index, count }: CommandPart): boolean {
+  /** As `read`, for a command whose first part has been read. The arguments of that part are unknown afterwards. */
+  readRest(bytes: Uint8Array, start: number, { offset, index, count }: CommandPart): boolean {
     this.#bytes = bytes;
-    this.#at = offset;
+    this.#at = start + offset;
     this.#length = bytes.length;
-    return this.#readArguments(0, index, count);
+    return this.#readArguments(start, index, count);
   }
 
   #readArguments(start: number, first: number, count: number): boolean {
