@@ -108,6 +108,13 @@ describe('log lines of the local cluster', () => {
     expect(showLine('local-0', line('info'), { verbose: true })).to.contain('info: lease-lost');
   });
 
+  it("can't forge other lines, or control the terminal", () => {
+    const forged = { level: 'warn', msg: 'a\nlocal-1: error', text: '\r\u001b[2J' };
+    expect(showLine('local-0', JSON.stringify(forged), { verbose: false })).to.equal(
+      'local-0: warning: a\n    local-1: error text=\\x0d\\x1b[2J',
+    );
+  });
+
   it("are printed unchanged if they aren't JSON", () => {
     expect(showLine('local-0', '{broken', { verbose: false })).to.equal('local-0: {broken');
     expect(showLine('local-0', 'Error: x', { verbose: false })).to.equal('local-0: Error: x');

@@ -23,7 +23,15 @@ export function showLine(
     .filter(([name]) => !hiddenFields.has(name))
     .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   const message = String(fields['msg'] ?? '');
-  return [`${node}: ${level === 'warn' ? 'warning' : level}: ${message}`, ...rest].join(' ');
+  const head = `${node}: ${level === 'warn' ? 'warning' : level}: ${message}`;
+  return escapeControls([head, ...rest].join(' '));
+}
+
+/** Scripts can log any text. It must not control the terminal, or look like a line of its own. */
+function escapeControls(text: string): string {
+  return text.replace(/\p{Cc}/gu, (control) =>
+    control === '\n' ? '\n    ' : `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`,
+  );
 }
 
 function parseLogLine(line: string): Readonly<Record<string, unknown>> | undefined {
