@@ -1,6 +1,6 @@
 /** `npm start`: runs a cluster of r_db on this machine. */
 
-import { localhost, type NodePorts, planPorts } from './cluster-ports.ts';
+import { defaultPort, localhost, type NodePorts, planPorts } from './cluster-ports.ts';
 import { type DevOptions, readOptions, usage } from './dev-options.ts';
 import { LocalClusterError } from './errors.ts';
 import { startLocalCluster } from './local-cluster.ts';
@@ -75,12 +75,13 @@ function countNoun(number: number, noun: string): string {
 
 function greeting(
   nodes: number,
-  { shards, replicationFactor, password, data }: DevOptions,
+  { port, shards, replicationFactor, password, data }: DevOptions,
   ports: readonly NodePorts[],
 ): string {
   const of = (use: keyof NodePorts): string => ports.map((node) => node[use]).join(', ');
   const [first] = ports;
   const copies = replicationFactor === 1 ? 'one copy' : `${replicationFactor} copies`;
+  const addresses = port === defaultPort ? '' : ` --addresses ${localhost}:${first?.grpc}`;
   return `r_db: ${countNoun(nodes, 'node')}, ${countNoun(shards, 'shard')}, ${copies} of each, ready after ${(performance.now() / 1_000).toFixed(1)} s
 
   Redis    ${localhost}  ${of('any')}
@@ -90,7 +91,7 @@ function greeting(
   metrics  ${localhost}  ${of('metrics')}
 
   ${password === undefined ? '' : 'REDISCLI_AUTH=… '}redis-cli -p ${first?.any} set a 1
-  ${password === undefined ? '' : 'RDB_PASSWORD=… '}npx rdb status
+  ${password === undefined ? '' : 'RDB_PASSWORD=… '}npx rdb status${addresses}
 
 ${data === undefined ? 'Nothing is kept when it ends.' : `The data is in ${data}.`} Ctrl-C ends it.
 `;

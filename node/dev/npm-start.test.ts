@@ -69,6 +69,7 @@ describe('npm start', function () {
     const supervisor = run('--nodes', '2', '--port', String(port), '--shards', '4');
     await ready(supervisor);
     expect(supervisor.output.text).to.contain(`redis-cli -p ${port} set a 1`);
+    expect(supervisor.output.text).to.contain(`rdb status --addresses 127.0.0.1:${port + 1000}`);
     expect(supervisor.output.text).to.contain(`${port + 1000}, ${port + 1001}`);
     const socket = await connected(port + 1);
     // The kernel completes a connection before the node accepts it. If the node ended now, the
