@@ -22,6 +22,20 @@ describe('transactions on the port any', () => {
       await client.expect(['GET', 'a'], '$-1\r\n');
     }));
 
+  it('can read the version of their own write', () =>
+    withNodes(async (_, client) => {
+      for (const line of ['MULTI', 'RPUSH a 1', 'OBJECT VERSION a']) {
+        await runCommand(client, ...line.split(' '));
+      }
+      const replies = await runCommand(client, 'EXEC');
+      expect(replies).to.deep.equal([1, await runCommand(client, 'OBJECT', 'VERSION', 'a')]);
+      for (const line of ['MULTI', 'DEL a', 'OBJECT UNKNOWN a']) {
+        await runCommand(client, ...line.split(' '));
+      }
+      expect(await client.command('EXEC').line()).to.match(/^-ERR Command not allowed/);
+      await client.expect(['LLEN', 'a'], ':1\r\n');
+    }));
+
   it('fail as a whole if a command is refused', () =>
     withNodes(async (_, client) => {
       const aborted = '-EXECABORT Transaction discarded because of previous errors.\r\n';

@@ -121,7 +121,8 @@ export class AnyTransaction {
     }
     if (row.name === 'TIME') return undefined;
     if ((row.name === 'SCAN' || row.name === 'DBSIZE') && current !== 0) return undefined;
-    const runsInEngine = row.runs === 'engine' || (row.group === 'stream' && reader.count > 2);
+    const hasKey = (row.group === 'stream' || row.name === 'OBJECT') && reader.count > 2;
+    const runsInEngine = row.runs === 'engine' || hasKey;
     if (!runsInEngine) return messages.NOT_IN_TRANSACTIONS;
     return current === 0 && !isSplit && hasKeysInSeveralSlots(row, reader)
       ? severalSlots

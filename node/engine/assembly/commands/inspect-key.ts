@@ -51,8 +51,15 @@ const INDEX_BYTES: u32 = 10;
 /** A reader of the key at argument 2 that doesn't count as an access. */
 export function object(thread: Thread): i32 {
   const word = optionAt(thread, 1);
-  const isKnown = word == WORD_ENCODING || word == WORD_FREQ || word == WORD_IDLETIME || word == WORD_REFCOUNT || word == WORD_VERSION;
-  return thread.argc == 3 && (isKnown || word == WORD_WATCHED) ? inspect(thread, word) : STOP_CALL;
+  const isKnown = asksForProperty(thread) || (thread.argc == 3 && word == WORD_WATCHED);
+  return isKnown ? inspect(thread, word) : STOP_CALL;
+}
+
+/** Whether the current OBJECT command reads a property of a key. Only these forms can be in a transaction. */
+export function asksForProperty(thread: Thread): bool {
+  if (thread.argc != 3) return false;
+  const word = optionAt(thread, 1);
+  return word == WORD_ENCODING || word == WORD_FREQ || word == WORD_IDLETIME || word == WORD_REFCOUNT || word == WORD_VERSION;
 }
 
 export function memoryUsage(thread: Thread): i32 {

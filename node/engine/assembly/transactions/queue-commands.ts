@@ -10,6 +10,7 @@ import {
   CMD_EVALSHA_RO,
   CMD_EXEC,
   CMD_MULTI,
+  CMD_OBJECT,
   CMD_QUIT,
   CMD_RESET,
   CMD_SELECT,
@@ -35,6 +36,7 @@ import {
   TRANSACTION_ARGUMENTS_MAX,
 } from '../generated/constants';
 import { checkQueued, fail, failCrossSlot, failOutOfMemory, PROCEED, REPLIED } from '../commands/command-access';
+import { asksForProperty } from '../commands/inspect-key';
 import {
   argumentAt,
   argumentLength,
@@ -115,7 +117,7 @@ export function queueCommand(thread: Thread, entry: usize): i32 {
   if (listsKeys(thread)) return queueKeys(thread);
   if (countsDatabase(thread)) return queueDatabaseSize(thread);
   const runsHere = (flags & ENTRY_RUNS_HERE) != 0 || command == CMD_TIME;
-  if (!runsHere || (flags & ENTRY_CALLS && subcommandOf(thread) == 0)) {
+  if (!runsHere || (flags & ENTRY_CALLS && !hasSubcommandOfEngine(thread))) {
     abortTransaction(thread);
     return fail(thread, MESSAGE_NOT_IN_TRANSACTIONS, MESSAGE_NOT_IN_TRANSACTIONS_LENGTH);
   }
@@ -128,6 +130,10 @@ export function queueCommand(thread: Thread, entry: usize): i32 {
   const added = addToQueue(thread, transactionOf(thread), isWrite);
   if (added == REPLIED) abortTransaction(thread);
   return added;
+}
+
+function hasSubcommandOfEngine(thread: Thread): bool {
+  return thread.command == CMD_OBJECT ? asksForProperty(thread) : subcommandOf(thread) != 0;
 }
 
 /**
