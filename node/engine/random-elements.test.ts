@@ -37,6 +37,14 @@ describe('random elements of a collection with a few long ones', function () {
     expect(elementsOf(harness, 'HRANDFIELD hash 100')).to.have.members(fields.slice(2));
   });
 
+  it('are as many as a client wants, also if fields can expire', () => {
+    const harness = makeLargeHarness();
+    fillHash(harness);
+    for (let index = 0; index < 3_200; index++) run(harness, ['HSET', 'hash', `s${index}`, 'v']);
+    run(harness, ['HEXPIRE', 'hash', '1000', 'FIELDS', '1', 'f0']);
+    expect(new Set(elementsOf(harness, 'HRANDFIELD hash 1000')).size).to.equal(1000);
+  });
+
   it('can be any of them', () => {
     const harness = makeLargeHarness();
     const fields = fillHash(harness);

@@ -94,7 +94,8 @@ export function chooseInPages(thread: Thread, target: Target, width: u32, wanted
 }
 
 function chooseBySearch(thread: Thread, target: Target, width: u32, wanted: u32, table: ItemTable): void {
-  let left = wanted + TRIES_MAX;
+  // Up to a third of the searches find an element again (`hasFewElements`).
+  let left = 2 * wanted + TRIES_MAX;
   let bytes: u32 = 0;
   while (table.count < wanted && bytes <= LISTED_BYTES_MAX) {
     const element = randomLive(thread, target, width);
