@@ -65,5 +65,10 @@ export function askLeader(
 /** Returns the version of a key, or the reply if there is none: an error, or a null. */
 export async function readVersion(call: StepsCall, place: Place): Promise<string | Buffer> {
   const found = await askLeader(call, place, ['OBJECT', 'VERSION', place.key]);
-  return isError(found) || isNull(found) ? found : found.toString('latin1', 1, found.length - 2);
+  return isError(found) || isNull(found) ? found : versionIn(found);
+}
+
+/** Converts a reply of OBJECT VERSION into an argument of WATCHVERSION. */
+export function versionIn(reply: Uint8Array): string {
+  return isNull(reply) ? '0' : Buffer.from(reply).toString('latin1', 1, reply.length - 2);
 }

@@ -180,6 +180,30 @@ describe('commands for two databases on the port any', () => {
     }).timeout(60_000);
   }
 
+  it('COPY and MOVE of the longest string', async () => {
+    const valueBytesMax = 16 * 2 ** 20;
+    await using served = await serveAny(1, { budgetBytes: 256 * 2 ** 20, valueBytesMax });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await client.expect(['SETRANGE', 'a', `${valueBytesMax - 1}`, 'v'], `:${valueBytesMax}\r\n`);
+    await client.expect(['COPY', 'a', 'b'], ':1\r\n');
+    await client.expect(['COPY', 'a', 'b', 'REPLACE'], ':1\r\n');
+    await client.expect(['MOVE', 'b', '1'], ':1\r\n');
+  }).timeout(60_000);
+
+  for (const count of [2_000, 8_000, 30_000]) {
+    it(`MOVE of a stream with ${count} entries`, async () => {
+      await using served = await serveAny(1);
+      await using client = await RawClient.connect(served.ports[0] ?? 0);
+      for (let id = 1; id <= count; id++) client.command('XADD', 'a', `${id}`, 'f', 'v');
+      for (let lines = 2 * count; lines > 0; lines--) await client.line();
+      await client.expect(['MOVE', 'a', '1'], ':1\r\n');
+      await client.expect(['SELECT', '1'], '+OK\r\n');
+      await client.expect(['XLEN', 'a'], `:${count}\r\n`);
+      await client.expect(['TTL', 'a'], ':-1\r\n');
+      await client.expect(['DBSIZE'], ':1\r\n');
+    }).timeout(60_000);
+  }
+
   it('MOVE of a long list begins again if its unfinished copy is removed, as by an eviction', async () => {
     await using served = await serveAny(2);
     await using client = await RawClient.connect(served.ports[0] ?? 0);

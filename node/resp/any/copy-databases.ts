@@ -1,7 +1,7 @@
 /**
  * MOVE and COPY on the port `any`, also between databases and between slots. Then these commands take several
  * steps: the value is read at one moment, and written at a later one. MOVE deletes the old key only if it has the value
- * that was copied. So it loses no write of another client.
+ * that was copied. Otherwise it deletes the copy, if that is unchanged, and begins again. So it loses no write of another client.
  */
 import { slotInDatabase } from '../../engine/database-functions.ts';
 import type { CommandRow } from '../../engine/redis-commands.ts';
@@ -17,26 +17,26 @@ import {
   readVersion,
   type StepsCall,
 } from './ask-leader.ts';
-import { copyElements, isTooLong } from './copy-elements.ts';
+import { copyElements } from './copy-elements.ts';
 import { replyEnd } from './reply-end.ts';
+import { type CopiedVersions, type CopyOrder, isTooLong, storeDump } from './store-copy.ts';
 
 /** How often a key can change while it is moved. */
 const attemptsMax = 10;
 
 const zero = Buffer.from(':0\r\n');
 const one = Buffer.from(':1\r\n');
-const busyKey = Buffer.from('-BUSYKEY');
+const alwaysChanged = Buffer.from('-TRYAGAIN the key changes all the time, try again later\r\n');
+const bothChanged = Buffer.from(
+  '-ERR the key has changed in both databases while it was moved, so each keeps its own value\r\n',
+);
 
 /** Whether a command with keys can take several steps. */
 export const takesSteps = ({ name }: CommandRow): boolean => name === 'MOVE' || name === 'COPY';
 
-/** Copies a key. Returns its version, or the reply if there is nothing more to do. */
-async function copy(
-  call: StepsCall,
-  from: Place,
-  to: Place,
-  replaces: boolean,
-): Promise<string | Buffer> {
+/** Copies a key. Returns the reply to the client if nothing was copied. */
+async function copy(call: StepsCall, order: CopyOrder): Promise<CopiedVersions | Buffer> {
+  const { from } = order;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const version = await readVersion(call, from);
     if (typeof version !== 'string') return isNull(version) ? zero : version;
@@ -44,30 +44,22 @@ async function copy(
       ...([call, from, ['WATCHVERSION', from.key, version], ['MULTI']] as const),
       ...([['DUMP', from.key], ['PEXPIRETIME', from.key], ['EXEC']] as const),
     );
-    if (isTooLong(read)) return await copyElements(call, from, to, replaces);
+    if (isTooLong(read)) return await copyElements(call, order);
     if (isError(read)) return read;
     // The key has changed since its version was read.
     if (isNull(read)) continue;
     const start = read.indexOf(0x0a) + 1;
     const end = replyEnd(read, start);
     const payload = read.subarray(start, end);
-    if (isTooLong(payload)) return await copyElements(call, from, to, replaces);
+    if (isTooLong(payload)) return await copyElements(call, order);
     if (isError(payload)) return payload;
     if (isNull(payload)) return zero;
     const value = payload.subarray(payload.indexOf(0x0a) + 1, payload.length - 2);
     const expiryMs = Math.max(0, Number(read.toString('latin1', end + 1, read.length - 2)));
-    const options = ['ABSTTL', ...(replaces ? ['REPLACE'] : [])];
-    const restored = await askLeader(call, to, [
-      'RESTORE',
-      to.key,
-      `${expiryMs}`,
-      value,
-      ...options,
-    ]);
-    if (restored.subarray(0, busyKey.length).equals(busyKey)) return zero;
-    return isError(restored) ? restored : version;
+    const outcome = await storeDump(call, order, { version, payload: value, expiryMs });
+    if (outcome !== 'changed') return outcome;
   }
-  return Buffer.from('-TRYAGAIN the key changes all the time, try again later\r\n');
+  return alwaysChanged;
 }
 
 export const copyKey = inSteps(async (call) => {
@@ -91,8 +83,8 @@ export const copyKey = inSteps(async (call) => {
     const reply = await askLeader(call, from, call.words);
     if (!isTooLong(reply)) return reply;
   }
-  const copied = await copy(call, from, to, replaces);
-  return typeof copied === 'string' ? one : copied;
+  const copied = await copy(call, { from, to, replaces });
+  return Buffer.isBuffer(copied) ? copied : one;
 });
 
 export const moveKey = inSteps(async (call) => {
@@ -102,18 +94,21 @@ export const moveKey = inSteps(async (call) => {
   const [, key = Buffer.alloc(0)] = words;
   const from = { key, database };
   const to = { key, database: parseInteger(words[2]) ?? 0 };
-  let isCopied = false;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const copied = await copy(call, from, to, isCopied);
-    // Another client has deleted the key behind the first copy.
-    if (typeof copied !== 'string') return isCopied && copied.equals(zero) ? one : copied;
-    isCopied = true;
-    const deleted = await askLeader(
-      ...([call, from, ['WATCHVERSION', key, copied], ['MULTI']] as const),
-      ...([['DEL', key], ['EXEC']] as const),
-    );
+    const copied = await copy(call, { from, to, replaces: false });
+    if (Buffer.isBuffer(copied)) return copied;
+    const deleted = await deleteVersion(call, from, copied.source);
     if (isError(deleted)) return deleted;
     if (!isNull(deleted)) return one;
+    const undone = await deleteVersion(call, to, copied.target);
+    if (isError(undone)) return undone;
+    if (isNull(undone)) return bothChanged;
   }
-  return Buffer.from('-TRYAGAIN the key changes all the time, so both databases have it now\r\n');
+  return alwaysChanged;
 });
+
+/** Returns a null if the key has another version, and stays. */
+function deleteVersion(call: StepsCall, place: Place, version: string): Promise<Buffer> {
+  const { key } = place;
+  return askLeader(call, place, ['WATCHVERSION', key, version], ['MULTI'], ['DEL', key], ['EXEC']);
+}

@@ -13,7 +13,7 @@ describe('the copy of a long collection', () => {
       HSCAN: '*2\r\n$1\r\n0\r\n*4\r\n$4\r\ngone\r\n$1\r\n1\r\n$4\r\nkept\r\n$1\r\n2\r\n',
       HPEXPIRETIME: '*2\r\n:-2\r\n:-1\r\n',
       PEXPIRETIME: ':-1\r\n',
-      MULTI: '*2\r\n:1\r\n:1\r\n',
+      MULTI: '*3\r\n:1\r\n:1\r\n:9\r\n',
     };
     const sent: string[] = [];
     const send = ({ commands, onReplies }: ClientRequest): void => {
@@ -25,7 +25,8 @@ describe('the copy of a long collection', () => {
     const call = { router: { send, release: () => {} }, isGone: () => false, heldBytes: 0 };
     const from = { key: Buffer.from('a'), database: 0 };
     const to = { ...from, database: 1 };
-    expect(await copyElements(call as unknown as StepsCall, from, to, true)).to.equal('7');
+    const copied = await copyElements(call as unknown as StepsCall, { from, to, replaces: true });
+    expect(copied).to.deep.equal({ source: '7', target: '9' });
     expect(sent.join('\n')).to.match(/HSET (\S+) gone 1 kept 2 .* HDEL \1 gone EXEC/);
   });
 });

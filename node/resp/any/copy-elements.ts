@@ -3,9 +3,6 @@
  * while other clients use the collection. If it has not changed meanwhile, the copy gets its final name. So nobody sees a
  * part of it under this name.
  */
-import { randomUUID } from 'node:crypto';
-import { slotCount } from '@r-db/proto/limits.ts';
-import { crc16, keyToSlot } from '@r-db/proto/slots.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import {
@@ -19,6 +16,7 @@ import {
 } from './ask-leader.ts';
 import { elementsOf } from './reply-end.ts';
 import { numberOf } from './split-command.ts';
+import { type CopiedVersions, type CopyOrder, isTooLong, storeByRenaming } from './store-copy.ts';
 
 /** How often a collection can change while it is copied. */
 const attemptsMax = 3;
@@ -31,13 +29,6 @@ const zero = Buffer.from(':0\r\n');
 const alwaysChanged = Buffer.from(
   '-TRYAGAIN the collection changes all the time, try again later\r\n',
 );
-const { LONG_LIST, LONG_COPY, LONG_REPLY, LONG_TRANSACTION } = messages;
-const longReplies = [LONG_LIST, LONG_COPY, LONG_REPLY, LONG_TRANSACTION].map((text) =>
-  Buffer.from(text),
-);
-
-/** Whether a command was refused because a collection is too long for one step. */
-export const isTooLong = (reply: Buffer): boolean => longReplies.some((text) => text.equals(reply));
 
 /** By type: the commands that read a part of a collection, and that add elements. */
 const commandsOfType: ReadonlyMap<string, { readonly reads: string; readonly adds: string }> =
@@ -53,40 +44,21 @@ const textsOf = (reply: Uint8Array): Uint8Array[] => [...elementsOf(reply)].map(
 const textOf = (reply: Uint8Array): Uint8Array =>
   reply.subarray(reply.indexOf(0x0a) + 1, reply.length - 2);
 
-/**
- * Copies a collection. Returns the version that was copied, or the reply if there is nothing more to do. `replaces`:
- * whether an existing key is replaced.
- */
+/** Copies a collection. Returns the reply to the client if nothing was copied. */
 export async function copyElements(
   call: StepsCall,
-  from: Place,
-  to: Place,
-  replaces: boolean,
-): Promise<string | Buffer> {
+  order: CopyOrder,
+): Promise<CopiedVersions | Buffer> {
+  const { from, to, replaces } = order;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const version = await readVersion(call, from);
     if (typeof version !== 'string') return isNull(version) ? zero : version;
     const existing = replaces ? zero : await askLeader(call, to, ['EXISTS', to.key]);
     if (!existing.equals(zero)) return isError(existing) ? existing : zero;
-    const copy = temporaryPlace(to);
-    const problem = await fill(call, from, copy);
-    const result = problem ?? (await finish(call, { from, version, copy, to, replaces }));
-    if (result === 'copied') return version;
-    await askLeader(call, copy, ['DEL', copy.key]);
-    if (result !== 'changed') return result;
+    const outcome = await storeByRenaming(call, order, version, (copy) => fill(call, from, copy));
+    if (outcome !== 'changed') return outcome;
   }
   return alwaysChanged;
-}
-
-/** Returns an unused key in the slot of another one. */
-function temporaryPlace({ key, database }: Place): Place {
-  const name = Buffer.from(`{aaaaa}r_db-copy:${randomUUID()}`);
-  const slot = keyToSlot(key);
-  // The tag changes in place, because thousands of them are tried.
-  for (let tag = 0; database === 0 && crc16(name, 1, 6) % slotCount !== slot; tag++) {
-    for (let place = 0; place < 5; place++) name[1 + place] = 0x61 + ((tag >> (4 * place)) & 15);
-  }
-  return { key: name, database };
 }
 
 /** Adds all elements to the copy. Returns the first error, or `changed` if the copy has lost its earlier elements. */
@@ -176,34 +148,4 @@ async function readExpiries(
     if (expiryMs === noField) return [['HDEL', copy.key, field]];
     return expiryMs > 0 ? [['HPEXPIREAT', copy.key, `${expiryMs}`, 'FIELDS', '1', field]] : [];
   });
-}
-
-interface FinishedCopy {
-  readonly from: Place;
-  readonly version: string;
-  readonly copy: Place;
-  readonly to: Place;
-  readonly replaces: boolean;
-}
-
-/** Gives the copy its expiry and its name. Returns the reply to the client if it can't. */
-async function finish(
-  call: StepsCall,
-  { from, version, copy, to, replaces }: FinishedCopy,
-): Promise<'copied' | 'changed' | Buffer> {
-  const expiry = await askLeader(call, from, ['PEXPIRETIME', from.key]);
-  const last = await readVersion(call, from);
-  if (last !== version) return typeof last === 'string' || isNull(last) ? 'changed' : last;
-  const expiryMs = numberOf(expiry);
-  const renamed = await askLeader(
-    ...([call, copy, ['MULTI']] as const),
-    expiryMs > 0 ? ['PEXPIREAT', copy.key, `${expiryMs}`] : ['PERSIST', copy.key],
-    [replaces ? 'RENAME' : 'RENAMENX', copy.key, to.key],
-    ['EXEC'],
-  );
-  if (isError(renamed)) return renamed;
-  const [, reply = renamed] = elementsOf(renamed);
-  // The copy has expired.
-  if (isError(reply)) return 'changed';
-  return zero.equals(reply) ? zero : 'copied';
 }

@@ -1,0 +1,60 @@
+/** Other clients use a key after MOVE has copied it, and before MOVE deletes it. */
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { runCommand } from '../../server/testing/expect-replies.ts';
+import { encode, RawClient } from '../../server/testing/raw-client.ts';
+import { serveAny } from '../../server/testing/serve-any.ts';
+import { RequestRouter } from './request-router.ts';
+
+/** Moves the list `x` from database 0 to 1. Returns the reply, and the list in the first three databases. */
+async function moveDuring(...lines: readonly string[]) {
+  await using served = await serveAny(2);
+  await using mover = await RawClient.connect(served.ports[0] ?? 0);
+  await using other = await RawClient.connect(served.ports[1] ?? 0);
+  await runCommand(other, 'RPUSH', 'k', 'x');
+  const { send } = RequestRouter.prototype;
+  const held = Promise.withResolvers<() => void>();
+  RequestRouter.prototype.send = function holdDeletion(request) {
+    const isDeletion = Buffer.from(request.commands).includes(encode(['DEL', 'k']));
+    if (isDeletion) held.resolve(() => send.call(this, request));
+    else send.call(this, request);
+  };
+  mover.command('MOVE', 'k', '1');
+  const resume = await held.promise;
+  RequestRouter.prototype.send = send;
+  for (const line of lines) await runCommand(other, ...line.split(' '));
+  resume();
+  const reply = await mover.line();
+  const lists: string[] = [];
+  for (const database of ['0', '1', '2']) {
+    await runCommand(other, 'SELECT', database);
+    lists.push(String(await runCommand(other, 'LRANGE', 'k', '0', '-1')));
+  }
+  return { reply, lists };
+}
+
+describe('MOVE', () => {
+  for (const [lines, reply, lists] of [
+    [['RPUSH k s'], ':1', ['', 'x,s', '']],
+    [['LPOP k'], ':0', ['', '', '']],
+    [['MOVE k 1'], ':1', ['', 'x', '']],
+    [['MOVE k 2'], ':0', ['', '', 'x']],
+    [['SELECT 1', 'RPUSH k t'], ':1', ['', 'x,t', '']],
+    [['SELECT 1', 'MOVE k 2'], ':1', ['', '', 'x']],
+  ] as const) {
+    it(`has a result of Redis if another client sends ${lines.join(', ')}`, async () => {
+      expect(await moveDuring(...lines)).to.deep.equal({ reply, lists });
+    });
+  }
+
+  for (const [line, target] of [
+    ['RPUSH k t', 'x,t'],
+    ['LPOP k', ''],
+  ] as const) {
+    it(`does not undo ${line} in the target if the source has changed, too`, async () => {
+      const { reply, lists } = await moveDuring('RPUSH k s', 'SELECT 1', line);
+      expect(lists).to.deep.equal(['x,s', target, '']);
+      expect(reply).to.match(/^-ERR the key has changed in both databases/);
+    });
+  }
+});
