@@ -95,6 +95,9 @@ export const podPortLongAnswersMax = 8;
 /** Bytes of the headers of a request. Scrapers send some hundred. */
 export const podPortHeaderBytesMax = 8_192;
 
+/** Bytes after which a connection is closed without an answer. A short body still gets its error. */
+export const podPortReceivedBytesMax = 2 * podPortHeaderBytesMax;
+
 /**
  * Time during which a page of metrics is reused. This limits the cost of scrapes to one page each
  * second.

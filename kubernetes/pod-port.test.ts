@@ -93,6 +93,23 @@ describe('the HTTP port of a pod', () => {
     });
   }
 
+  const request = 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n';
+
+  for (const firstBytes of [1, request.length - 3, request.length - 1]) {
+    it(`parses only the first request of a pipeline that begins with ${firstBytes} bytes`, async () => {
+      let dropped = 0;
+      running.on('dropRequest', () => dropped++);
+      const socket = connect({ port, host: '127.0.0.1', noDelay: true });
+      strangers.add(socket);
+      const [accepted] = (await once(running, 'connection')) as [Socket];
+      socket.write(request.slice(0, firstBytes));
+      await once(accepted, 'data');
+      socket.write(request.repeat(100).slice(firstBytes));
+      expect(String(await once(socket, 'data'))).to.match(/^HTTP\/1\.1 200 /);
+      expect(dropped).to.equal(0);
+    });
+  }
+
   it('closes a connection that sends no request in time', async () => {
     const socket = connect({ port, host: '127.0.0.1' });
     socket.on('error', () => {});

@@ -13,6 +13,7 @@ import {
   podPortLongAnswersMax,
   podPortLongBytesMin,
   podPortPatience,
+  podPortReceivedBytesMax,
 } from './limits.ts';
 
 export interface Page {
@@ -35,7 +36,10 @@ export type AcceptConnection = (socket: Socket, onAccepted: (socket: Socket) => 
  * Creates the server; the caller must call `listen`. `pageOf` gets only GET and HEAD requests. If
  * it throws, the answer is a 500. `accept`: for servers that accept TLS, too.
  */
-export function createPodServer(pageOf: PageOf, accept?: AcceptConnection): Server {
+export function createPodServer(
+  pageOf: PageOf,
+  accept: AcceptConnection = (socket, onAccepted) => onAccepted(socket),
+): Server {
   const connections = new PodConnections();
   /** Long answers that are in flight. */
   const longAnswers = new Set<ServerResponse>();
@@ -47,18 +51,39 @@ export function createPodServer(pageOf: PageOf, accept?: AcceptConnection): Serv
   });
   // A connection that stays open for another request would only take a place.
   server.maxRequestsPerSocket = 1;
-  if (accept !== undefined) {
-    const serve = server.listeners('connection');
-    server.removeAllListeners('connection');
-    server.on('connection', (socket: Socket) =>
-      accept(socket, (accepted) => {
-        if (accepted !== socket) below.set(accepted, socket);
-        for (const listener of serve) listener.call(server, accepted);
-      }),
-    );
-  }
-  server.on('connection', (socket) => connections.add(socket));
+  const serve = server.listeners('connection');
+  server.removeAllListeners('connection');
+  server.on('connection', (socket: Socket) => {
+    accept(socket, (accepted) => {
+      if (accepted !== socket) below.set(accepted, socket);
+      for (const listener of serve) listener.call(server, accepted);
+      parseOnlyFirstHead(accepted);
+    });
+    connections.add(socket);
+  });
   return server;
+}
+
+const endOfHead = '\r\n\r\n';
+
+/**
+ * Node.js parses all bytes that have arrived, also after the connection was closed. They can be thousands
+ * of requests or parts of a body. So its parser gets only the head of the first request.
+ */
+function parseOnlyFirstHead(socket: Socket): void {
+  const parsers = socket.listeners('data');
+  let tail = '';
+  let isComplete = false;
+  socket.removeAllListeners('data').on('data', (chunk: Buffer) => {
+    if (socket.bytesRead > podPortReceivedBytesMax) socket.destroy();
+    if (isComplete || socket.destroyed) return;
+    const text = tail + chunk.toString('latin1');
+    const end = text.indexOf(endOfHead);
+    isComplete = end >= 0;
+    const part = isComplete ? chunk.subarray(0, end + endOfHead.length - tail.length) : chunk;
+    tail = text.slice(-endOfHead.length);
+    for (const parse of parsers) parse.call(socket, part);
+  });
 }
 
 /**

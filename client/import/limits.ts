@@ -39,3 +39,6 @@ export const scannedKeys = 100;
 
 /** How often an import looks for the first node of a cluster that has just started. */
 export const nodesPollMs = 50;
+
+/** A silent connection to the page of the progress is closed after this time. The operator asks at once. */
+export const progressConnectionMs = 5_000;

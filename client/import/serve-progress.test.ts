@@ -1,6 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { ImportReport } from './import-report.ts';
@@ -18,6 +20,13 @@ describe('the progress of an import', () => {
     }
     const expected = { phase: 'Following', keys: 5, lagBytes: 7, comparedKeys: 0 };
     expect(await read()).to.deep.equal(expected);
+  });
+
+  it('is sent once for a pipeline of requests', async () => {
+    await using server = await serveProgress(new ImportReport(), 0);
+    const socket = connect(server.port, '127.0.0.1');
+    socket.end('GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(10));
+    expect((await text(socket)).match(/200 OK/g)).to.have.length(1);
   });
 
   it('goes on when a file has the order', async () => {

@@ -1,9 +1,9 @@
 /** Serves the progress of an import over HTTP, and waits for the order to take over in a file. */
 import { readFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, type Socket } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ImportReport } from './import-report.ts';
-import { cutOverPollMs } from './limits.ts';
+import { cutOverPollMs, progressConnectionMs } from './limits.ts';
 
 /** The operator shows it in the status of an RDbImport. It names no servers and no keys. */
 export function summarizeProgress({ keys, sources }: ImportReport) {
@@ -25,9 +25,13 @@ export async function serveProgress(
   report: ImportReport,
   port: number,
 ): Promise<AsyncDisposable & { readonly port: number }> {
-  const server = createServer((_, response) => {
-    response.setHeader('content-type', 'application/json');
-    response.end(JSON.stringify(summarizeProgress(report)));
+  const sockets = new Set<Socket>();
+  // There is only one page. The HTTP server of Node.js would parse and answer a flood of requests.
+  const server = createServer((socket) => {
+    sockets.add(socket);
+    socket.on('error', () => undefined).once('close', () => sockets.delete(socket));
+    socket.setTimeout(progressConnectionMs, () => socket.destroy());
+    socket.once('data', () => socket.end(progressPage(report), () => socket.destroy()));
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -38,9 +42,15 @@ export async function serveProgress(
     port: typeof address === 'object' && address !== null ? address.port : port,
     async [Symbol.asyncDispose]() {
       server.close();
-      server.closeAllConnections();
+      for (const socket of sockets) socket.destroy();
     },
   };
+}
+
+function progressPage(report: ImportReport): string {
+  const body = JSON.stringify(summarizeProgress(report));
+  const headers = ['content-type: application/json', `content-length: ${Buffer.byteLength(body)}`];
+  return ['HTTP/1.1 200 OK', ...headers, 'connection: close', '', body].join('\r\n');
 }
 
 /** Resolves when the file contains `true`. It can be missing before. */

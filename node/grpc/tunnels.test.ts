@@ -73,6 +73,13 @@ describe('tunnels to the gRPC ports of all nodes', () => {
     expect(await request(`CONNECT ${harness.address}`)).to.match(/ 503 /);
   });
 
+  it('are the only requests of HTTP/1 that are parsed', async () => {
+    const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
+    socket.resume().write('COPY / HTTP/1.1\r\n\r\n'.repeat(100));
+    await new Promise((resolve) => socket.once('close', resolve));
+    expect(socket.bytesRead).to.equal(0);
+  });
+
   it('are not possible inside of each other', async () => {
     const socket = connect(harness.server.port, '127.0.0.1');
     sockets.push(socket);

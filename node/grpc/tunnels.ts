@@ -13,6 +13,8 @@ import { formatAddress } from './status.ts';
 
 /** The first byte of CONNECT. gRPC begins with `PRI`, and TLS with a control character. */
 const firstByte = 'C'.charCodeAt(0);
+/** No other method begins like this. After another one, Node.js would parse a whole pipeline of requests. */
+const startOfConnect = Buffer.from('CON');
 
 export class Tunnels {
   readonly #topology: TopologySource;
@@ -21,7 +23,7 @@ export class Tunnels {
   readonly #ends = new Set<Duplex>();
   #count = 0;
   /** It never listens. It only parses the requests. */
-  readonly #parser = createServer((request) => request.destroy());
+  readonly #parser = createServer();
 
   constructor(topology: TopologySource, admit: (client: Socket) => boolean) {
     this.#topology = topology;
@@ -43,11 +45,12 @@ export class Tunnels {
       return;
     }
     socket.unshift(first);
-    if (first[0] === firstByte) {
+    if (first[0] !== firstByte) onOther();
+    else if (startOfConnect.equals(first.subarray(0, startOfConnect.length))) {
       this.#add(socket);
       socket.setTimeout(limits.handshakeMs, () => socket.destroy());
       this.#parser.emit('connection', socket);
-    } else onOther();
+    } else socket.destroy();
   }
 
   /** The same for a socket that has received nothing yet. */
