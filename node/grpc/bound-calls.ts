@@ -5,6 +5,7 @@
  */
 import {
   constants,
+  type Http2Server,
   type Http2Session,
   type ServerHttp2Stream,
   type ServerOptions,
@@ -109,6 +110,14 @@ export function setHttp2Settings(server: Server): void {
   }
   commonServerOptions.settings.maxHeaderListSize = headersBytesMax;
   commonServerOptions.settings.initialWindowSize = callWindowBytes;
+}
+
+/** Returns the server of Node.js behind the only connection injector. */
+export function http2ServerOf(server: Server): Http2Server {
+  const { http2Servers } = server as unknown as { http2Servers?: Map<Http2Server, unknown> };
+  const [found] = http2Servers?.keys() ?? [];
+  if (found !== undefined) return found;
+  throw new Error('grpc-js keeps its HTTP/2 servers elsewhere now: bound-calls.ts needs them');
 }
 
 const refused = new WeakSet<ServerHttp2Stream>();

@@ -14,7 +14,7 @@ import { Listeners } from '../runtime/listeners.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import { findLoginProblem } from './authorize.ts';
 import { backupService } from './backup-service.ts';
-import { boundCall, insideOf, refuseCall, setHttp2Settings } from './bound-calls.ts';
+import { boundCall, http2ServerOf, insideOf, refuseCall, setHttp2Settings } from './bound-calls.ts';
 import { CallMemory } from './call-memory.ts';
 import { clusterService } from './cluster-service.ts';
 import { ConnectionPlaces } from './connection-places.ts';
@@ -42,7 +42,7 @@ import {
 } from './limits.ts';
 import { decodeLater, paceCall } from './pace-calls.ts';
 import { reflectionService, ServiceV1, ServiceV1alpha } from './reflection-service.ts';
-import { StrangerCalls } from './stranger-calls.ts';
+import { StrangerFloods } from './stranger-floods.ts';
 import { reportTooLarge } from './too-large.ts';
 import { Tunnels } from './tunnels.ts';
 
@@ -167,15 +167,14 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   }, callSweepMs).unref();
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const tls = options.certificates && new TlsAcceptor(options.certificates, ['h2']);
-  const listeners = await startListeners({ injector, tls, tunnels, places }, options);
-  const strangerCalls = new StrangerCalls({
+  const floods = new StrangerFloods({
     monotonicMs,
+    isStranger: (session) => options.users.isRequired && !loggedIn.has(session),
+    readsRequests: (path) => !path.startsWith(ownServices),
     onFlood: (address) => places.closeStrangers(address),
-    isStranger: (session) =>
-      options.users.isRequired &&
-      !loggedIn.has(session) &&
-      session.socket.localPort === listeners.port,
   });
+  http2ServerOf(server).on('session', (session) => floods.watchSession(session));
+  const listeners = await startListeners({ injector, tls, tunnels, places }, options);
   return {
     port: listeners.port,
     connections: () => places.connections,
@@ -185,7 +184,6 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     close: async (graceMs) => {
       await closeServer({ server, injector, listeners, health, closing, tunnels }, graceMs);
       clearInterval(sweep);
-      strangerCalls[Symbol.dispose]();
     },
   };
 }

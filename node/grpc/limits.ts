@@ -94,8 +94,11 @@ export const strangersShare = 1 / 16;
  * it has only a few.
  */
 export const strangerCallsMax = 100;
-export const strangerCallsOfConnection = 2;
+export const strangerCallsOfConnection = 3;
 export const strangerPeriodMs = 250;
+/** So many frames of HTTP/2, or bytes of requests, count as one of these calls. Five bytes are enough for a message. */
+export const strangerFramesOfCall = 10;
+export const strangerBytesOfCall = 256;
 /** Bytes of a message without content in a stream. Many empty messages must also count. */
 export const messageObjectsBytes = 256;
 /** The largest factor by which gzip data can grow when it is decompressed. */

@@ -1,0 +1,83 @@
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect } from 'node:net';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { UserReader } from '../access/read-users.ts';
+import { UserDirectory } from '../access/user-directory.ts';
+import { startGrpcHarness } from './testing/grpc-harness.ts';
+import { MemoryEngine } from './testing/memory-engine.ts';
+
+const frameTypes = { data: 0, headers: 1, settings: 4, goaway: 7 } as const;
+const endOfHeaders = 4;
+
+/** RFC 9113, section 4.1. Headers and data belong to the first stream. */
+function frame(type: keyof typeof frameTypes, payload: Buffer): Buffer {
+  const head = Buffer.alloc(9);
+  head.writeUIntBE(payload.length, 0, 3);
+  head[3] = frameTypes[type];
+  head[4] = type === 'headers' ? endOfHeaders : 0;
+  head[8] = type === 'headers' || type === 'data' ? 1 : 0;
+  return Buffer.concat([head, payload]);
+}
+
+const headersOf = (path: string) => ({
+  ...{ ':method': 'POST', ':scheme': 'http', ':authority': 'a', ':path': path },
+  'content-type': 'application/grpc',
+});
+
+function beginCall(path: string): Buffer {
+  const literal = (text: string): string => String.fromCharCode(text.length) + text;
+  const fields = Object.entries(headersOf(path)).map((pair) => `\0${pair.map(literal).join('')}`);
+  return Buffer.concat([
+    Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
+    frame('settings', Buffer.alloc(0)),
+    frame('headers', Buffer.from(fields.join(''))),
+  ]);
+}
+
+function startWithPassword() {
+  const settings = { users: '[]', password: 'secret', passwordsDirectory: undefined };
+  const users = new UserDirectory(new UserReader().read(settings, new Map()).table);
+  return startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine(), { users });
+}
+
+const reflection = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
+const oneByte = frame('data', Buffer.alloc(1));
+const floods = [
+  ['empty messages', reflection, 4, frame('data', Buffer.alloc(16_000))],
+  ['single bytes', reflection, 6_000, oneByte],
+  ['single bytes behind a request', '/grpc.health.v1.Health/Watch', 6_000, oneByte],
+  ['GOAWAY', reflection, 6_000, frame('goaway', Buffer.alloc(8))],
+] as const;
+
+describe('a gRPC connection without a login', () => {
+  for (const [name, path, count, one] of floods) {
+    it(`is closed if it sends a flood of ${name}`, async () => {
+      await using harness = await startWithPassword();
+      const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
+      socket.resume().write(Buffer.concat([beginCall(path), ...Array<Buffer>(count).fill(one)]));
+      await new Promise((resolve) => socket.once('close', resolve));
+    });
+
+    it(`is closed if it later sends a flood of ${name}`, async () => {
+      await using harness = await startWithPassword();
+      const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
+      socket.write(beginCall(path));
+      await once(socket, 'data');
+      socket.resume().write(Buffer.concat(Array<Buffer>(count).fill(one)));
+      await new Promise((resolve) => socket.once('close', resolve));
+    });
+  }
+
+  it('learns that it needs one, also if its request is long', async () => {
+    await using harness = await startWithPassword();
+    const session = connectHttp2(`http://${harness.address}`);
+    for (let count = 0; count < 3; count++) {
+      const call = session.request(headersOf('/rdb.v1.KeyValue/Set')).on('error', () => undefined);
+      const [headers] = await once(call.end(Buffer.alloc(2 ** 20)), 'response');
+      expect(headers).to.include({ 'grpc-status': '16' });
+    }
+    session.destroy();
+  });
+});
