@@ -17,6 +17,7 @@ import {
   Value,
   versionToBytes,
   versionToText,
+  wrongType,
 } from './client-values.ts';
 import { RdbError } from './rdb-error.ts';
 
@@ -105,6 +106,7 @@ function get(key: Bytes, options: ReadOptions = {}): Operation<Value | undefined
 
 function read(key: Bytes, options: ReadOptions = {}): Operation<ReadResult> {
   const bytes = toBytes(key);
+  checkChoice('consistency', ['linearizable', 'any-replica'], options.consistency);
   const anyReplica = options.consistency === 'any-replica';
   const consistency = anyReplica ? Consistency.ANY_REPLICA : Consistency.UNSPECIFIED;
   return {
@@ -155,6 +157,9 @@ function remove(key: Bytes, options: DeleteOptions = {}): Operation<boolean> {
 }
 
 function increment(key: Bytes, by: bigint | number = 1n): Operation<bigint> {
+  if (typeof by !== 'number' && typeof by !== 'bigint') {
+    throw wrongType('by must be a number or a bigint', by);
+  }
   if (typeof by === 'number' && !Number.isSafeInteger(by)) {
     throw new RdbError('INVALID', `by must be an integer, and is ${by}`);
   }
@@ -198,8 +203,14 @@ function createWrite<Result>(
 }
 
 function conditionOf(condition: SetOptions['condition']): SetCondition {
+  checkChoice('condition', ['if-absent', 'if-present'], condition);
   if (condition === undefined) return SetCondition.UNSPECIFIED;
   return condition === 'if-absent' ? SetCondition.IF_ABSENT : SetCondition.IF_PRESENT;
+}
+
+function checkChoice(name: string, choices: readonly string[], given: string | undefined): void {
+  if (given === undefined || choices.includes(given)) return;
+  throw new RdbError('INVALID', `${name} must be ${choices.join(' or ')}, and is ${given}`);
 }
 
 type Expiry =

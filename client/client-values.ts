@@ -1,4 +1,6 @@
 /** Keys and values in the API of the client. */
+import { isUint8Array } from 'node:util/types';
+import { RdbError } from './rdb-error.ts';
 
 /** Bytes of a key or value. A string is encoded as UTF-8. */
 export type Bytes = string | Uint8Array;
@@ -34,7 +36,15 @@ export class Value {
 }
 
 export function toBytes(bytes: Bytes): Uint8Array {
-  return typeof bytes === 'string' ? encoder.encode(bytes) : bytes;
+  if (typeof bytes === 'string') return encoder.encode(bytes);
+  if (isUint8Array(bytes)) return bytes;
+  throw wrongType('a key, value or pattern must be a string or a Uint8Array', bytes);
+}
+
+/** The error for callers in JavaScript, whose types nobody has checked. It omits the value, which can be a secret. */
+export function wrongType(rule: string, given: unknown): RdbError {
+  const type = Object.prototype.toString.call(given).slice('[object '.length, -1);
+  return new RdbError('INVALID', `${rule}, and has the type ${type}`);
 }
 
 export function versionToText(version: Uint8Array): string {
@@ -42,6 +52,7 @@ export function versionToText(version: Uint8Array): string {
 }
 
 export function versionToBytes(version: string): Uint8Array {
+  if (typeof version !== 'string') throw wrongType('a version must be a string', version);
   return Buffer.from(version, 'base64url');
 }
 

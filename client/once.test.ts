@@ -2,7 +2,7 @@ import { keyToShard } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { afterEach, describe, it } from 'mocha';
-import { type Client, type ConnectOptions, connect, op, RdbError } from './mod.ts';
+import { type Client, type ConnectOptions, connect, RdbError } from './mod.ts';
 import { type FakeCluster, startFakeCluster } from './testing/fake-grpc-cluster.ts';
 import type { Fault } from './testing/fake-grpc-node.ts';
 
@@ -102,14 +102,14 @@ describe('writes with request IDs', () => {
     const { cluster, client } = await start();
     const node = cluster.leaderOf('n');
     node.faults.push({ after: 'OUTCOME_UNKNOWN' });
-    const first = client.batch([op.get('n'), op.increment('n'), op.append('n', '0')]);
+    const first = Promise.all([client.get('n'), client.increment('n'), client.append('n', '0')]);
     while (node.batches.length === 0) await new Promise(setImmediate);
-    const second = client.batch([op.touch('n'), op.increment('n'), op.get('n')]);
+    const second = Promise.all([client.touch('n'), client.increment('n'), client.get('n')]);
     const [, one, appended] = await first;
-    expect(one.ok && one.value).to.equal(1n);
-    expect(appended.ok && appended.value).to.equal(2);
+    expect(one).to.equal(1n);
+    expect(appended).to.equal(2);
     const [, eleven] = await second;
-    expect(eleven.ok && eleven.value).to.equal(11n);
+    expect(eleven).to.equal(11n);
   });
 
   it('are not sent again if nodes remember no answers', async () => {

@@ -14,7 +14,8 @@ import {
   type TouchResult,
 } from './client-operations.ts';
 import type { Topology } from './client-topology.ts';
-import type { Bytes, Value } from './client-values.ts';
+import { type Bytes, type Value, wrongType } from './client-values.ts';
+import { KeyOrder } from './key-order.ts';
 import { type ScanEntry, type ScanOptions, scanKeys } from './key-scan.ts';
 import { connectTimeoutMsDefault, timeoutMsDefault, timeoutMsMax } from './limits.ts';
 import { chooseAccess, parseTarget, type TlsOptions } from './login.ts';
@@ -126,7 +127,7 @@ export class Client implements AsyncDisposable {
 
   /** Returns the value of a key; undefined if the key does not exist. */
   get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Value | undefined> {
-    return this.#runOperation(op.get(key, options), options);
+    return this.#createAndRun(() => op.get(key, options), options);
   }
 
   /**
@@ -134,7 +135,7 @@ export class Client implements AsyncDisposable {
    * `consistency: 'any-replica'`.
    */
   read(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<ReadResult> {
-    return this.#runOperation(op.read(key, options), options);
+    return this.#createAndRun(() => op.read(key, options), options);
   }
 
   /** Stores a value. Removes the expiry of the key, unless the options set or keep one. */
@@ -144,7 +145,7 @@ export class Client implements AsyncDisposable {
 
   /** Removes a key. Returns true if the key existed. */
   delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<boolean> {
-    return this.#runOperation(op.delete(key, options), options);
+    return this.#createAndRun(() => op.delete(key, options), options);
   }
 
   /**
@@ -158,7 +159,7 @@ export class Client implements AsyncDisposable {
 
   /** Appends to a value and returns its new length in bytes. A missing key counts as empty. */
   append(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<number> {
-    return this.#runOperation(op.append(key, value), options);
+    return this.#createAndRun(() => op.append(key, value), options);
   }
 
   /** Reads, sets or removes the expiry of a key. Returns undefined if the key does not exist. */
@@ -169,16 +170,20 @@ export class Client implements AsyncDisposable {
   /**
    * Runs many operations on any keys: `client.batch([op.get('a'), op.set('b', '1')])`. Each
    * operation has its own outcome. A batch is not a transaction, and it does not reject if an
-   * operation fails.
+   * operation fails. Operations on the same key keep their order, which costs a round trip for each write.
    */
   async batch<const Operations extends readonly Operation[]>(
     operations: Operations,
     options: CallOptions = {},
   ): Promise<Outcomes<Operations>> {
+    const order = new KeyOrder();
     const outcomes = await Promise.all(
       operations.map(async (operation): Promise<Outcome<unknown>> => {
         try {
-          return { ok: true, value: await this.#runOperation(operation, options) };
+          const value = await order.addOperation(operation, (earlier) =>
+            this.#runOperation(operation, options, earlier),
+          );
+          return { ok: true, value };
         } catch (error) {
           if (!(error instanceof RdbError)) throw error;
           return { ok: false, error };
@@ -295,9 +300,14 @@ export class Client implements AsyncDisposable {
   async #runOperation<Result>(
     operation: Operation<Result>,
     { timeoutMs, signal }: CallOptions,
+    earlier?: Promise<unknown>,
   ): Promise<Result> {
     const time = { timeoutMs: timeoutMs === undefined ? this.#timeoutMs : checkTimeout(timeoutMs) };
-    return this.#router.runOperation(operation, signal === undefined ? time : { ...time, signal });
+    return this.#router.runOperation(
+      operation,
+      signal === undefined ? time : { ...time, signal },
+      earlier,
+    );
   }
 }
 
@@ -341,6 +351,7 @@ async function waitForFirstTopology(
 }
 
 function checkTimeout(ms: number): number {
+  if (typeof ms !== 'number') throw wrongType('a timeout must be a number', ms);
   if (ms >= 1 && ms <= timeoutMsMax) return ms;
   throw new RdbError(
     'INVALID',

@@ -85,9 +85,13 @@ export class Router {
 
   /**
    * Executes an operation and returns its result. Rejects with RdbError, or with the reason of the
-   * signal.
+   * signal. The operation is not sent before `earlier` resolves, but its time already runs.
    */
-  async runOperation<Result>(operation: Operation<Result>, time: JobTime): Promise<Result> {
+  async runOperation<Result>(
+    operation: Operation<Result>,
+    time: JobTime,
+    earlier?: Promise<unknown>,
+  ): Promise<Result> {
     if (this.#closed) throw new RdbError('CLOSED', 'the client is closed');
     time.signal?.throwIfAborted();
     const ranges = this.#ranges;
@@ -106,7 +110,8 @@ export class Router {
     const job = new Job(operation, place, time, (settled) => this.#onSettled(settled));
     this.#jobs.add(job);
     this.#bytes += operation.bytes;
-    this.#sendAttempt(job);
+    if (earlier !== undefined) await Promise.race([earlier, job.done]);
+    if (!job.settled) this.#sendAttempt(job);
     return operation.read(await job.done);
   }
 
