@@ -96,9 +96,17 @@ export const strangersShare = 1 / 16;
 export const strangerCallsMax = 100;
 export const strangerCallsOfConnection = 3;
 export const strangerPeriodMs = 250;
-/** So many frames of HTTP/2, or bytes of requests, count as one of these calls. Five bytes are enough for a message. */
-export const strangerFramesOfCall = 10;
-export const strangerBytesOfCall = 256;
+/** Other work counts as so many of these calls, by the time that it can take. */
+export const strangerCosts = {
+  frame: 1 / 10,
+  /** Five bytes are enough for a message. */
+  decodedByte: 1 / 256,
+  receivedByte: 1 / 32_768,
+  /** Node.js accepts a thousand invalid frames before it ends their connection. */
+  protocolError: 10,
+} as const;
+/** How often the received bytes of strangers are counted. Longer: a flood can fill more connections before it is noticed. */
+export const strangerSweepMs = 50;
 /** Bytes of a message without content in a stream. Many empty messages must also count. */
 export const messageObjectsBytes = 256;
 /** The largest factor by which gzip data can grow when it is decompressed. */

@@ -8,7 +8,7 @@ import { UserDirectory } from '../access/user-directory.ts';
 import { startGrpcHarness } from './testing/grpc-harness.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
-const frameTypes = { data: 0, headers: 1, settings: 4, goaway: 7 } as const;
+const frameTypes = { data: 0, headers: 1, settings: 4, goaway: 7, unknown: 99 } as const;
 const endOfHeaders = 4;
 
 /** RFC 9113, section 4.1. Headers and data belong to the first stream. */
@@ -69,6 +69,16 @@ describe('a gRPC connection without a login', () => {
       await new Promise((resolve) => socket.once('close', resolve));
     });
   }
+
+  it('is closed if it sends a flood of frames that Node.js ignores', async () => {
+    await using harness = await startWithPassword();
+    const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
+    const frames = Buffer.concat(Array(500).fill(frame('unknown', Buffer.alloc(16_000))));
+    socket.resume().write(beginCall(reflection));
+    while (!socket.destroyed) {
+      await new Promise((resolve) => socket.write(frames, () => setImmediate(resolve)));
+    }
+  });
 
   it('learns that it needs one, also if its request is long', async () => {
     await using harness = await startWithPassword();

@@ -5,15 +5,14 @@
  */
 import type { Http2Session, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import {
-  strangerBytesOfCall,
   strangerCallsMax,
   strangerCallsOfConnection,
-  strangerFramesOfCall,
+  strangerCosts,
   strangerPeriodMs,
+  strangerSweepMs,
 } from './limits.ts';
 
 const frameEvents = ['goaway', 'ping', 'remoteSettings'] as const;
-const callsOfFrame = 1 / strangerFramesOfCall;
 
 export interface StrangerFloodsOptions {
   /** Whether this connection needs a login, and has none. */
@@ -25,10 +24,19 @@ export interface StrangerFloodsOptions {
   readonly monotonicMs: () => number;
 }
 
+interface Sender {
+  readonly session: Http2Session;
+  /** Node.js can report the calls of a connection after its end, when it has no socket. */
+  readonly address: string;
+  countedBytes: number;
+}
+
 export class StrangerFloods {
   readonly #options: StrangerFloodsOptions;
-  /** The work of this period. Its unit is the begin of a call. */
-  #calls = new WeakMap<Http2Session, number>();
+  readonly #strangers = new Set<Sender>();
+  #sweep: NodeJS.Timeout | undefined;
+  /** The work of this period, in calls (`strangerCosts`). */
+  #calls = new WeakMap<Sender, number>();
   #totalCalls = 0;
   #periodEndMs = 0;
 
@@ -38,54 +46,70 @@ export class StrangerFloods {
 
   /** Call this for each new connection. */
   watchSession(session: ServerHttp2Session): void {
+    const sender = { session, address: session.socket.remoteAddress ?? '', countedBytes: 0 };
     for (const event of frameEvents) {
-      session.on(event, () => this.#admitWork(session, callsOfFrame));
+      session.on(event, () => this.#admitWork(sender, strangerCosts.frame));
     }
+    session.on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (code?.startsWith('ERR_HTTP2')) this.#admitWork(sender, strangerCosts.protocolError);
+    });
     // The listener of grpc-js comes first, so it has already checked the login of this call.
     session.on('stream', (stream, headers) => {
-      if (this.#isStranger(session)) this.#watchCall(session, stream, headers[':path'] ?? '');
+      if (this.#options.isStranger(session)) {
+        this.#watchCall(sender, stream, headers[':path'] ?? '');
+      }
     });
+    this.#strangers.add(sender);
+    this.#sweep ??= setInterval(() => this.#countBytes(), strangerSweepMs).unref();
   }
 
   /** Node.js pushes each frame into its stream. A paused stream emits no event for it. */
-  #watchCall(session: Http2Session, stream: ServerHttp2Stream, path: string): void {
-    const callsOfByte = this.#options.readsRequests(path) ? 1 / strangerBytesOfCall : 0;
+  #watchCall(sender: Sender, stream: ServerHttp2Stream, path: string): void {
+    const { frame, decodedByte } = strangerCosts;
+    const byte = this.#options.readsRequests(path) ? decodedByte : 0;
     // Frames from the first read of a connection are already there.
     const { length: frames } = (stream as unknown as { readableBuffer: Buffer[] }).readableBuffer;
-    this.#admitWork(session, 1 + frames * callsOfFrame + stream.readableLength * callsOfByte);
+    this.#admitWork(sender, 1 + frames * frame + stream.readableLength * byte);
     const push = stream.push.bind(stream);
-    stream.push = (chunk: Buffer | null) => {
-      if (chunk === null) return push(chunk);
-      return this.#admitWork(session, callsOfFrame + chunk.length * callsOfByte) && push(chunk);
-    };
+    stream.push = (chunk: Buffer | null) =>
+      (chunk === null || this.#admitWork(sender, frame + chunk.length * byte)) && push(chunk);
   }
 
-  #isStranger(session: Http2Session): boolean {
-    return !session.destroyed && this.#options.isStranger(session);
+  /** Some frames have no event at all, such as WINDOW_UPDATE. */
+  #countBytes(): void {
+    for (const sender of this.#strangers) {
+      const { session, countedBytes } = sender;
+      if (session.destroyed || !this.#options.isStranger(session)) {
+        this.#strangers.delete(sender);
+        continue;
+      }
+      sender.countedBytes = session.socket.bytesRead;
+      const bytes = sender.countedBytes - countedBytes;
+      if (bytes > 0) this.#admitWork(sender, bytes * strangerCosts.receivedByte);
+    }
+    if (this.#strangers.size > 0) return;
+    clearInterval(this.#sweep);
+    this.#sweep = undefined;
   }
 
   /** Returns false, and closes the connection, if the work is a part of a flood. */
-  #admitWork(session: Http2Session, calls: number): boolean {
-    if (!this.#isStranger(session)) return true;
+  #admitWork(sender: Sender, calls: number): boolean {
+    if (!this.#options.isStranger(sender.session)) return true;
     const nowMs = this.#options.monotonicMs();
     if (nowMs >= this.#periodEndMs) {
       this.#periodEndMs = nowMs + strangerPeriodMs;
       this.#calls = new WeakMap();
       this.#totalCalls = 0;
     }
-    const own = (this.#calls.get(session) ?? 0) + calls;
-    this.#calls.set(session, own);
+    const own = (this.#calls.get(sender) ?? 0) + calls;
+    this.#calls.set(sender, own);
     this.#totalCalls += calls;
     if (this.#totalCalls <= strangerCallsMax || own <= strangerCallsOfConnection) return true;
     // Node.js and grpc-js still use the connection in this tick.
-    queueMicrotask(() => this.#closeSender(session));
+    queueMicrotask(() => {
+      sender.session.destroy();
+      this.#options.onFlood(sender.address);
+    });
     return false;
-  }
-
-  #closeSender(session: Http2Session): void {
-    if (session.destroyed) return;
-    const { remoteAddress = '' } = session.socket;
-    session.destroy();
-    this.#options.onFlood(remoteAddress);
   }
 }
