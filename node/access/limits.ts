@@ -33,7 +33,12 @@ export const accessLimits = {
   inlineCommandCost: 16,
   /**
    * Steps for a chunk if there is no memory to store its rest. A refused command is a step, too. Fewer: pipelines fail while
-   * memory is short. More: strangers can delay heartbeats then.
+   * memory is short. More: clients can delay heartbeats then.
    */
   stepsAtOnceMax: 32,
+  /**
+   * Steps of a connection without a login, each with one command, before others have their turn. Fewer: a login needs more turns. More: thousands of
+   * such connections can delay users and heartbeats.
+   */
+  strangerStepsMax: 2,
 } as const;

@@ -135,7 +135,9 @@ export class CommandGuard {
   /** Lets the commands wait if the time for clients is used up. If they can't wait, closes the connection after some steps. */
   #mustStop(step: number, atOnce: boolean): boolean {
     const runner = this.#runner;
-    if (atOnce ? step < accessLimits.stepsAtOnceMax : !runner.mustWaitForTurn()) return false;
+    const hasSteps = this.#client.user.isLoggedIn || step < accessLimits.strangerStepsMax;
+    const hasTime = atOnce ? step < accessLimits.stepsAtOnceMax : !runner.mustWaitForTurn();
+    if (hasSteps && hasTime) return false;
     if (atOnce) this.#options.owner.fail('BUSY too many commands are waiting, try again later');
     else runner.waitForTurn();
     return true;
@@ -174,7 +176,8 @@ export class CommandGuard {
     const { client } = this.#options;
     let at = start;
     client.tracking?.keepState();
-    for (let left = accessLimits.stepCommandsMax; at < bytes.length && left > 0; ) {
+    const commandsMax = client.user.isLoggedIn ? accessLimits.stepCommandsMax : 1;
+    for (let left = commandsMax; at < bytes.length && left > 0; ) {
       left -= bytes[at] === star ? 1 : accessLimits.inlineCommandCost;
       const end = readCommand(bytes, at);
       if (end === at || findProblem(client) !== undefined || isListenersPing(client)) break;

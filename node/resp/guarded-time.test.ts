@@ -37,6 +37,7 @@ describe('the checks of commands', () => {
   for (const [what, login, line] of [
     ['unknown commands of a stranger', '', 'x\n'],
     ['empty lines of a stranger', '', '\n'],
+    ['commands of a stranger that lack arguments', '', '*1\r\n$3\r\nGET\r\n'],
     ['refused commands of a user', 'AUTH app secret\n', 'GET a\n'],
     ['inline commands of a user', 'AUTH app secret\n', 'PING\n'],
   ] as const) {
@@ -56,6 +57,8 @@ describe('the checks of commands', () => {
       await countReads(async () => {
         expect(await client.send(`${login}${line.repeat(lines)}QUIT\n`).rest()).to.match(/OK\r\n$/);
       }, countInTurn);
+      // Thousands of strangers can share a turn.
+      if (login === '') expect(mostInTurn).to.be.below(50);
       // A turn has some milliseconds, and each line takes some microseconds.
       expect(mostInTurn).to.be.below(lines / 2);
     }).timeout(60_000);
