@@ -42,6 +42,7 @@ import {
 } from './limits.ts';
 import { decodeLater, paceCall } from './pace-calls.ts';
 import { reflectionService, ServiceV1, ServiceV1alpha } from './reflection-service.ts';
+import { screenCalls } from './screen-calls.ts';
 import { StrangerFloods } from './stranger-floods.ts';
 import { reportTooLarge } from './too-large.ts';
 import { Tunnels } from './tunnels.ts';
@@ -174,6 +175,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     onFlood: (address) => places.closeStrangers(address),
   });
   http2ServerOf(server).on('session', (session) => floods.watchSession(session));
+  screenCalls(http2ServerOf(server), options.onFault);
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);
   return {
     port: listeners.port,

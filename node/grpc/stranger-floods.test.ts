@@ -6,35 +6,8 @@ import { describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
 import { UserDirectory } from '../access/user-directory.ts';
 import { startGrpcHarness } from './testing/grpc-harness.ts';
+import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
-
-const frameTypes = { data: 0, headers: 1, settings: 4, goaway: 7, unknown: 99 } as const;
-const endOfHeaders = 4;
-
-/** RFC 9113, section 4.1. Headers and data belong to the first stream. */
-function frame(type: keyof typeof frameTypes, payload: Buffer): Buffer {
-  const head = Buffer.alloc(9);
-  head.writeUIntBE(payload.length, 0, 3);
-  head[3] = frameTypes[type];
-  head[4] = type === 'headers' ? endOfHeaders : 0;
-  head[8] = type === 'headers' || type === 'data' ? 1 : 0;
-  return Buffer.concat([head, payload]);
-}
-
-const headersOf = (path: string) => ({
-  ...{ ':method': 'POST', ':scheme': 'http', ':authority': 'a', ':path': path },
-  'content-type': 'application/grpc',
-});
-
-function beginCall(path: string): Buffer {
-  const literal = (text: string): string => String.fromCharCode(text.length) + text;
-  const fields = Object.entries(headersOf(path)).map((pair) => `\0${pair.map(literal).join('')}`);
-  return Buffer.concat([
-    Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
-    frame('settings', Buffer.alloc(0)),
-    frame('headers', Buffer.from(fields.join(''))),
-  ]);
-}
 
 function startWithPassword() {
   const settings = { users: '[]', password: 'secret', passwordsDirectory: undefined };

@@ -1,0 +1,66 @@
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect } from 'node:net';
+import { gzipSync } from 'node:zlib';
+import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
+import { expect } from 'chai';
+import fc from 'fast-check';
+import { describe, it } from 'mocha';
+import { callBytes } from './limits.ts';
+import { callUnary, startGrpcHarness } from './testing/grpc-harness.ts';
+import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
+import { MemoryEngine } from './testing/memory-engine.ts';
+
+const watch = '/grpc.health.v1.Health/Watch';
+const paths = [
+  ...['/unknown', '/grpc.health.v1.Health/Check', watch],
+  ...['/rdb.v1.KeyValue/Get', '/rdb.v1.KeyValue/Stream'],
+  '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
+];
+const headers = fc.record(
+  {
+    ':method': fc.constantFrom('POST', 'HEAD'),
+    'content-type': fc.constantFrom('application/grpc', 'text/plain'),
+    'grpc-timeout': fc.constantFrom('1n', '99999999H', 'x'),
+    'grpc-encoding': fc.constantFrom('gzip', 'deflate', '__proto__'),
+  },
+  { requiredKeys: [] },
+);
+const messageOf = (isCompressed: 0 | 1, bytes: Buffer): Buffer =>
+  frame('data', Buffer.concat([Buffer.of(isCompressed, 0, 0, 0, bytes.length), bytes]));
+const frames = fc.constantFrom(
+  ...[messageOf(0, Buffer.alloc(0)), messageOf(0, Buffer.of(0xff))],
+  ...[messageOf(1, gzipSync('')), messageOf(1, Buffer.of(0xff))],
+  frame('data', Buffer.alloc(0), { endsCall: true }),
+  ...[0, 2, 8].map((code) => frame('reset', Buffer.of(0, 0, 0, code))),
+  ...[0, 2].map((code) => frame('goaway', Buffer.of(0, 0, 0, 0, 0, 0, 0, code))),
+  frame('settings', Buffer.of(0)),
+);
+
+describe('hostile gRPC calls', () => {
+  it('throw no exception, whatever frames follow their headers', async () => {
+    await using harness = await startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine());
+    const calls = fc.tuple(fc.constantFrom(...paths), headers, fc.array(frames, { maxLength: 4 }));
+    await fc.assert(
+      fc.asyncProperty(calls, async ([path, others, rest]) => {
+        const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
+        socket.write(Buffer.concat([beginCall(path, others), ...rest]));
+        await new Promise((resolve) => socket.once('data', resolve).once('close', resolve));
+        await callUnary(harness.cluster, harness.cluster.stats, {});
+        socket.destroy();
+        expect(harness.faults).to.deep.equal([]);
+      }),
+      { numRuns: randomRuns(600) },
+    );
+  }).timeout(120_000);
+
+  it('keep no metadata that the node does not use', async () => {
+    await using harness = await startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine());
+    const session = connectHttp2(`http://${harness.address}`);
+    const call = session.request({ ...headersOf(watch), 'a-bin': 'a'.repeat(8_000) });
+    await once(call.end(Buffer.alloc(5)), 'data');
+    const bytes = harness.server.callBytes();
+    session.destroy();
+    expect(bytes).to.be.within(callBytes, callBytes + 1_000);
+  });
+});
