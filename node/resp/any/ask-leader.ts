@@ -1,5 +1,6 @@
 /** Sends commands for one key to its leader, for commands of the port `any` that take several steps. */
 import { slotInDatabase } from '../../engine/database-functions.ts';
+import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { ClusterCall, ClusterCommand } from './cluster-call.ts';
 import { encodeCommand } from './encode-command.ts';
@@ -13,6 +14,7 @@ export interface Place {
 }
 
 const minus = 0x2d;
+const abortedBecause = Buffer.from(messages.EXEC_BECAUSE);
 
 /** An empty reply means that the client has gone. */
 export const isError = (reply: Uint8Array): boolean => reply.length === 0 || reply[0] === minus;
@@ -33,7 +35,7 @@ export function inSteps(command: (call: StepsCall) => Promise<Uint8Array>): Clus
   };
 }
 
-/** Sends a command, or a transaction from MULTI to EXEC. Returns the last reply. */
+/** Sends a command, or a transaction from MULTI to EXEC. Returns the last reply, or the first error. */
 export function askLeader(
   call: StepsCall,
   { key, database }: Place,
@@ -51,24 +53,35 @@ export function askLeader(
         return isGone();
       },
       onReplies: (replies) => {
-        let last = 0;
-        for (let end = 0; end < replies.length; end = replyEnd(replies, end)) last = end;
         const isLong = replies.length > serverLimits.uncountedStepBytes;
         if (isLong) call.heldBytes = Math.max(heldBytes, replies.length);
         router.release(replies.length - (call.heldBytes - heldBytes));
-        resolve(Buffer.from(replies.subarray(last)));
+        resolve(decisiveReply(replies));
       },
     });
   });
 }
 
+/** The client has sent no MULTI, so it must get the reason of a refused transaction, and no EXECABORT. */
+function decisiveReply(replies: Uint8Array): Buffer {
+  let reply = replies;
+  for (let start = 0; start < replies.length; start += reply.length) {
+    reply = replies.subarray(start, replyEnd(replies, start));
+    if (isError(reply)) break;
+  }
+  const isAborted = abortedBecause.equals(reply.subarray(0, abortedBecause.length));
+  return Buffer.concat(
+    isAborted ? [Buffer.of(minus), reply.subarray(abortedBecause.length)] : [reply],
+  );
+}
+
 /** Returns the version of a key, or the reply if there is none: an error, or a null. */
 export async function readVersion(call: StepsCall, place: Place): Promise<string | Buffer> {
   const found = await askLeader(call, place, ['OBJECT', 'VERSION', place.key]);
-  return isError(found) || isNull(found) ? found : versionIn(found);
+  return isError(found) || isNull(found) ? found : digitsOf(found);
 }
 
-/** Converts a reply of OBJECT VERSION into an argument of WATCHVERSION. */
-export function versionIn(reply: Uint8Array): string {
-  return isNull(reply) ? '0' : Buffer.from(reply).toString('latin1', 1, reply.length - 2);
+/** Returns the digits of a version or an expiry, which can exceed a double. `0`: the key has none. */
+export function digitsOf(reply: Uint8Array): string {
+  return reply[1] === minus ? '0' : Buffer.from(reply).toString('latin1', 1, reply.length - 2);
 }

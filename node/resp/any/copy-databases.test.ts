@@ -104,6 +104,25 @@ describe('commands for two databases on the port any', () => {
       ['LRANGE a 0 -1', '*2\r\n$1\r\n1\r\n$1\r\n2\r\n'],
     ]));
 
+  it('MOVE keeps the latest possible expiry', () =>
+    expectOnAny([
+      ['SET a 1 PXAT 9223372036854775807', '+OK\r\n'],
+      ['MOVE a 1', ':1\r\n'],
+      ['SELECT 1', '+OK\r\n'],
+      ['PEXPIRETIME a', ':9223372036854775807\r\n'],
+    ]));
+
+  it('COPY has the error of an ordinary write if memory is full', async () => {
+    await using served = await serveAny(1);
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await client.expect(['SET', 'a', 'v'.repeat(200_000)], '+OK\r\n');
+    let reply = ':1';
+    for (let key = 0; reply === ':1'; key++) {
+      reply = await client.command('COPY', 'a', `${key}`, 'DB', '1').line();
+    }
+    expect(reply).to.match(/^-OOM /);
+  }).timeout(60_000);
+
   it('MOVE loses no write of another client', async () => {
     await using served = await serveAny(2);
     await using mover = await RawClient.connect(served.ports[0] ?? 0);

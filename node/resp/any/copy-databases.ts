@@ -10,6 +10,7 @@ import { parseInteger, word } from '../commands/command.ts';
 import { findDatabaseProblem, findMoveProblem } from '../commands/other-databases.ts';
 import {
   askLeader,
+  digitsOf,
   inSteps,
   isError,
   isNull,
@@ -55,7 +56,7 @@ async function copy(call: StepsCall, order: CopyOrder): Promise<CopiedVersions |
     if (isError(payload)) return payload;
     if (isNull(payload)) return zero;
     const value = payload.subarray(payload.indexOf(0x0a) + 1, payload.length - 2);
-    const expiryMs = Math.max(0, Number(read.toString('latin1', end + 1, read.length - 2)));
+    const expiryMs = digitsOf(read.subarray(end));
     const outcome = await storeDump(call, order, { version, payload: value, expiryMs });
     if (outcome !== 'changed') return outcome;
   }

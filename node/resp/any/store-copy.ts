@@ -6,15 +6,14 @@ import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import {
   askLeader,
+  digitsOf,
   isError,
   isNull,
   type Place,
   readVersion,
   type StepsCall,
-  versionIn,
 } from './ask-leader.ts';
 import { elementsOf } from './reply-end.ts';
-import { numberOf } from './split-command.ts';
 
 export interface CopyOrder {
   readonly from: Place;
@@ -36,7 +35,7 @@ export interface DumpedValue {
   readonly version: string;
   readonly payload: Uint8Array;
   /** Milliseconds since the Unix epoch. 0: the key doesn't expire. */
-  readonly expiryMs: number;
+  readonly expiryMs: string;
 }
 
 const zero = Buffer.from(':0\r\n');
@@ -58,7 +57,7 @@ export async function storeDump(
   const { to, replaces } = order;
   const stored = await askLeader(
     ...([call, to, ['MULTI']] as const),
-    ['RESTORE', to.key, `${expiryMs}`, payload, 'ABSTTL', ...(replaces ? ['REPLACE'] : [])],
+    ['RESTORE', to.key, expiryMs, payload, 'ABSTTL', ...(replaces ? ['REPLACE'] : [])],
     ['OBJECT', 'VERSION', to.key],
     ['EXEC'],
   );
@@ -72,7 +71,7 @@ export async function storeDump(
   if (isError(stored)) return stored;
   const [reply = stored, found = stored] = elementsOf(stored);
   if (busyKey.equals(reply.subarray(0, busyKey.length))) return zero;
-  return isError(reply) ? Buffer.from(reply) : { source: version, target: versionIn(found) };
+  return isError(reply) ? Buffer.from(reply) : { source: version, target: digitsOf(found) };
 }
 
 /** `fill` writes the copy into a temporary key, or returns why it can't. The key is renamed if the source still has `version`. */
@@ -111,10 +110,10 @@ async function renameCopy(
   if (isError(expiry)) return expiry;
   const last = await readVersion(call, from);
   if (last !== version) return typeof last === 'string' || isNull(last) ? 'changed' : last;
-  const expiryMs = numberOf(expiry);
+  const expiryMs = digitsOf(expiry);
   const renamed = await askLeader(
     ...([call, copy, ['MULTI']] as const),
-    expiryMs > 0 ? ['PEXPIREAT', copy.key, `${expiryMs}`] : ['PERSIST', copy.key],
+    expiryMs !== '0' ? ['PEXPIREAT', copy.key, expiryMs] : ['PERSIST', copy.key],
     [replaces ? 'RENAME' : 'RENAMENX', copy.key, to.key],
     ['OBJECT', 'VERSION', to.key],
     ['EXEC'],
@@ -123,5 +122,5 @@ async function renameCopy(
   const [, reply = renamed, found = renamed] = elementsOf(renamed);
   // The copy has expired.
   if (isError(reply)) return 'changed';
-  return zero.equals(reply) ? zero : { source: version, target: versionIn(found) };
+  return zero.equals(reply) ? zero : { source: version, target: digitsOf(found) };
 }
