@@ -1,6 +1,7 @@
 /** `rdb import`: writes the keys of Redis or Valkey into the cluster. */
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
+import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter } from '../import/cluster-writer.ts';
 import { importKeys } from '../import/import-keys.ts';
@@ -109,7 +110,7 @@ async function importLive(url: string, { client, context, report }: Import): Pro
   }
   output.error('Press Enter to pause writes at the source and let the cluster take over.');
   const input = openInput();
-  const entered = Promise.withResolvers<void>();
+  const entered = createDeferred();
   input.once('data', () => entered.resolve());
   try {
     await importMasters(masters, { ...options, cutOver: entered.promise });

@@ -2,12 +2,14 @@
  * Lets the cluster take over from all masters of a source at the same moment. Otherwise, the pause of the
  * first one could end while the import still copies the last one.
  */
+
+import { createDeferred } from '../deferred.ts';
 import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { pauseMs } from './limits.ts';
 
 export class CutOver {
   readonly #isWanted: Promise<void>;
-  readonly #allReady = Promise.withResolvers<void>();
+  readonly #allReady = createDeferred();
   #others: number;
   /** Masters that may accept no writes. */
   readonly #paused = new Set<RedisAddress>();

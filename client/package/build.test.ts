@@ -15,6 +15,7 @@ import { delimiter, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import { startFakeCluster } from '../testing/fake-grpc-cluster.ts';
 import { buildPackage } from './build.ts';
 
 const execute = promisify(execFile);
@@ -25,6 +26,8 @@ const path = (process.env['PATH'] ?? '')
   .split(delimiter)
   .filter((folder) => !folder.endsWith(join('node_modules', '.bin')))
   .join(delimiter);
+const readme = readFileSync(join(import.meta.dirname, 'README.md'), 'utf8');
+const [, example = ''] = /```ts\n([\s\S]*?)```/.exec(readme) ?? [];
 
 describe('the npm package of the client', function () {
   this.timeout(120_000);
@@ -54,8 +57,6 @@ describe('the npm package of the client', function () {
   after(() => rmSync(folder, { recursive: true, force: true }));
 
   it('has types for the example of its README', async () => {
-    const readme = readFileSync(join(import.meta.dirname, 'README.md'), 'utf8');
-    const [, example = ''] = /```ts\n([\s\S]*?)```/.exec(readme) ?? [];
     const wrong = example.replace('addresses:', 'address:');
     writeFileSync(join(project, 'example.ts'), example);
     writeFileSync(join(project, 'wrong.ts'), wrong);
@@ -76,6 +77,14 @@ describe('the npm package of the client', function () {
     expect(await run('node', '--input-type=module', '--eval', script)).to.equal(
       'Client,RdbError,Value,connect,op\n',
     );
+  });
+
+  it('writes and reads with plain Node.js', async () => {
+    await using cluster = await startFakeCluster({ shards: 4, retriesOnce: true });
+    const address = cluster.nodes[0]?.address ?? '';
+    const script = example.replace('127.0.0.1:7379', address);
+    expect(await run('node', '--input-type=module', '--eval', script)).to.equal('hello\n');
+    expect(await run('npx', 'rdb', 'get', 'greeting', '--addresses', address)).to.equal('hello\n');
   });
 
   it('has the command line tool', async () => {

@@ -49,7 +49,7 @@ async function bundlePrograms(folder: string): Promise<void> {
   });
 }
 
-/** Writes the declarations that `mod.d.ts` leads to. */
+/** Writes the declarations that `mod.d.ts` leads to. Fails if the code uses functions of JavaScript that Node.js 20 lacks. */
 function writeDeclarations(folder: string): void {
   const all = join(folder, 'all-types');
   execFileSync(process.execPath, [

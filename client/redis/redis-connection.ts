@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { defaultUser } from '@r-db/proto/users.ts';
+import { createDeferred, type Deferred } from '../deferred.ts';
 import type { Access } from '../login.ts';
 import { RdbError } from '../rdb-error.ts';
 import { connectionOptionsOf } from '../tls-settings.ts';
@@ -38,7 +39,7 @@ export class RedisConnection implements AsyncDisposable {
   #isStreaming = false;
   #failure: RdbError | undefined;
   /** Resolves after the next replies. Several callers can wait for it, such as one for each master of an import. */
-  #progress: PromiseWithResolvers<void> | undefined;
+  #progress: Deferred<void> | undefined;
 
   private constructor(socket: Socket, name: string) {
     this.#socket = socket;
@@ -160,7 +161,7 @@ export class RedisConnection implements AsyncDisposable {
 
   async #until(holds: () => boolean): Promise<void> {
     while (!holds() && this.#failure === undefined) {
-      this.#progress ??= Promise.withResolvers();
+      this.#progress ??= createDeferred();
       await this.#progress.promise;
     }
   }
