@@ -60,6 +60,24 @@ describe('hibernation', () => {
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
   });
 
+  it('ends with all data after a change is undone with which no pod became ready', async () => {
+    world.create({ replicationFactor: 3, persistence, image: 'r-db:good' });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    await world.reconcile();
+    for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
+    await world.settle();
+    world.kubernetes.brokenImages.add('r-db:typo');
+    world.editSpec({ hibernate: false, image: 'r-db:typo' });
+    await world.settle();
+    expect(world.reasonOf('Ready')).not.to.equal('Ready');
+    world.editSpec({ image: 'r-db:good' });
+    await world.settle(60);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+    expect(world.kubernetes.copies.losses).to.deep.equal([]);
+    expect(world.eventReasons()).not.to.include('ShardsReset');
+  });
+
   it('keeps the Secret without which nobody can read the volumes', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

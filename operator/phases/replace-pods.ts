@@ -41,7 +41,10 @@ export async function replaceNextPod(context: Context): Promise<void> {
   if (findings.passwordProblems.length > 0) return;
   // The nodes that stay must be able to take over its shards.
   if (findCutOffNodes(context).some((node) => node !== name)) return;
-  const mustSurvive = !accepted && findings.replacement.isOnlyStored !== true;
+  const isStored =
+    findings.replacement.isOnlyStored === true &&
+    context.figures?.nodes.get(name)?.isDiskFailing !== true;
+  const mustSurvive = !accepted && !isStored;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;
   await tools.events.record(cluster, {
     reason: 'ReplacingNode',

@@ -68,6 +68,14 @@ export function planReplacement(
   if (blocking?.blocksOthers === true && !holdsOnlyCopy(observed, blocking.node.name)) {
     return { kind: 'replace', node: blocking.node, outdated: names };
   }
+  // All pods have started with a wrong template, as after a hibernation. New pods can need the volumes of the others.
+  const first = outdated.find(({ name }) => !isSpare(observed, name));
+  const isStranded = outdated.every(
+    (node) => !isReady(node.pod) && keepsVolume(observed, node, template),
+  );
+  if (first !== undefined && isStranded && !isEnding) {
+    return { kind: 'replace', node: first, outdated: names, isOnlyStored: true };
+  }
   // If a new pod does not become ready, stop. The next one would fail, too.
   const busy = isEnding || (!isCutOff && fresh.some(({ pod }) => !isReady(pod)));
   if (busy) return { kind: 'wait', outdated: names, underReplicated: [] };
@@ -101,9 +109,15 @@ export function replaceOnlyCopy(
   node: ObservedNode,
   { template, outdated }: { readonly template: PodTemplate; readonly outdated: readonly string[] },
 ): Replacement {
-  return usesVolume(node.pod?.spec) && usesVolume(template.spec) && !hasDeletedClaim(observed, node)
+  return keepsVolume(observed, node, template)
     ? { kind: 'replace', node, outdated, isOnlyStored: true }
     : { kind: 'ask', outdated, why: 'OneCopy' };
+}
+
+function keepsVolume(observed: Observed, node: ObservedNode, template: PodTemplate): boolean {
+  return (
+    usesVolume(node.pod?.spec) && usesVolume(template.spec) && !hasDeletedClaim(observed, node)
+  );
 }
 
 /**
