@@ -13,7 +13,7 @@ import { MemoryEngine } from './testing/memory-engine.ts';
 
 const watch = '/grpc.health.v1.Health/Watch';
 const paths = [
-  ...['/unknown', '/grpc.health.v1.Health/Check', watch],
+  ...['/unknown', '/ä', '/grpc.health.v1.Health/Check', watch],
   ...['/rdb.v1.KeyValue/Get', '/rdb.v1.KeyValue/Stream'],
   '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
 ];

@@ -6,6 +6,8 @@ const usedHeaders = [
   ...[':path', ':authority', 'content-type', 'authorization'],
   ...['grpc-timeout', 'grpc-encoding', 'grpc-accept-encoding'],
 ];
+/** It would log other values, too, even passwords. */
+const validValue = /^[ -~]*$/;
 
 /** Call this once, after grpc-js has added its listener. `onFault` gets exceptions, which only end their call. */
 export function screenCalls(server: Http2Server, onFault: (fault: unknown) => void): void {
@@ -16,7 +18,10 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
     // The call was cancelled in the packet that began it. An answer would throw.
     if (stream.destroyed || stream.closed) return;
     const used: IncomingHttpHeaders = {};
-    for (const name of usedHeaders) if (name in headers) used[name] = headers[name];
+    for (const name of usedHeaders) {
+      const value = headers[name];
+      if (typeof value === 'string' && validValue.test(value)) used[name] = value;
+    }
     try {
       for (const listener of listeners) listener.call(server, stream, used);
     } catch (fault) {

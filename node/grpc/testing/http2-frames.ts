@@ -30,6 +30,6 @@ export function beginCall(path: string, others: Readonly<Record<string, string>>
   return Buffer.concat([
     Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
     frame('settings', Buffer.alloc(0)),
-    frame('headers', Buffer.from(fields.join(''))),
+    frame('headers', Buffer.from(fields.join(''), 'latin1')),
   ]);
 }
