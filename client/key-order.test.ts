@@ -42,6 +42,14 @@ describe('operations of a batch on one key', function () {
     expect((await outcomes).map(({ ok }) => ok)).to.deep.equal([true, false, true]);
   });
 
+  it('are not sent behind one that has no answer in time', async () => {
+    await client.get('k');
+    cluster.leaderOf('k').faults.push('hang', 'hang', 'hang');
+    const appends = Array.from({ length: 500 }, () => op.append('k', 'a'));
+    const [, ...later] = await client.batch(appends, { timeoutMs: 200 });
+    expect(new Set(later.map((one) => one.ok || one.error.reason))).to.have.all.keys('UNAVAILABLE');
+  });
+
   it('are not sent after the client was closed', async () => {
     const outcomes = client.batch([op.set('k', 'a'), op.delete('k')]);
     await client.close();

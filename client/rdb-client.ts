@@ -15,7 +15,7 @@ import {
 } from './client-operations.ts';
 import type { Topology } from './client-topology.ts';
 import { type Bytes, type Value, wrongType } from './client-values.ts';
-import { KeyOrder } from './key-order.ts';
+import { type EarlierOperations, KeyOrder } from './key-order.ts';
 import { type ScanEntry, type ScanOptions, scanKeys } from './key-scan.ts';
 import { connectTimeoutMsDefault, timeoutMsDefault, timeoutMsMax } from './limits.ts';
 import { chooseAccess, parseTarget, type TlsOptions } from './login.ts';
@@ -300,7 +300,7 @@ export class Client implements AsyncDisposable {
   async #runOperation<Result>(
     operation: Operation<Result>,
     { timeoutMs, signal }: CallOptions,
-    earlier?: Promise<unknown>,
+    earlier?: EarlierOperations,
   ): Promise<Result> {
     const time = { timeoutMs: timeoutMs === undefined ? this.#timeoutMs : checkTimeout(timeoutMs) };
     return this.#router.runOperation(

@@ -17,6 +17,7 @@ import {
   type Topology,
 } from './client-topology.ts';
 import { type Attempt, Job, type JobTime, type Target } from './job.ts';
+import type { EarlierOperations } from './key-order.ts';
 import {
   backoffMsMax,
   backoffMsMin,
@@ -90,7 +91,7 @@ export class Router {
   async runOperation<Result>(
     operation: Operation<Result>,
     time: JobTime,
-    earlier?: Promise<unknown>,
+    earlier?: EarlierOperations,
   ): Promise<Result> {
     if (this.#closed) throw new RdbError('CLOSED', 'the client is closed');
     time.signal?.throwIfAborted();
@@ -110,7 +111,8 @@ export class Router {
     const job = new Job(operation, place, time, (settled) => this.#onSettled(settled));
     this.#jobs.add(job);
     this.#bytes += operation.bytes;
-    if (earlier !== undefined) await Promise.race([earlier, job.done]);
+    const failure = earlier && (await Promise.race([earlier, job.done]));
+    if (failure instanceof RdbError) job.fail(failure);
     if (!job.settled) this.#sendAttempt(job);
     return operation.read(await job.done);
   }
