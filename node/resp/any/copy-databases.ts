@@ -99,14 +99,20 @@ export const moveKey = inSteps(async (call) => {
     const copied = await copy(call, { from, to, replaces: false });
     if (Buffer.isBuffer(copied)) return copied;
     const deleted = await deleteVersion(call, from, copied.source);
-    if (isError(deleted)) return deleted;
+    if (isError(deleted)) return unfinishedMove(deleted);
     if (!isNull(deleted)) return one;
     const undone = await deleteVersion(call, to, copied.target);
-    if (isError(undone)) return undone;
+    if (isError(undone)) return unfinishedMove(undone);
     if (isNull(undone)) return bothChanged;
   }
   return alwaysChanged;
 });
+
+/** Most errors promise that nothing was written, but the copy exists. */
+function unfinishedMove(error: Buffer): Buffer {
+  const reason = error.toString('latin1', 1).trimEnd();
+  return Buffer.from(`-UNKNOWN both databases can have the key now: ${reason}\r\n`, 'latin1');
+}
 
 /** Returns a null if the key has another version, and stays. */
 function deleteVersion(call: StepsCall, place: Place, version: string): Promise<Buffer> {

@@ -6,8 +6,8 @@ import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import { RequestRouter } from './request-router.ts';
 
-/** Moves the list `x` from database 0 to 1. Returns the reply, and the list in the first three databases. */
-async function moveDuring(...lines: readonly string[]) {
+/** Moves the list `x` from database 0 to 1. Returns the reply, and the list in the first three databases. `refusal`: the reply to the deletion. */
+async function moveDuring(lines: readonly string[], refusal?: string) {
   await using served = await serveAny(2);
   await using mover = await RawClient.connect(served.ports[0] ?? 0);
   await using other = await RawClient.connect(served.ports[1] ?? 0);
@@ -16,8 +16,12 @@ async function moveDuring(...lines: readonly string[]) {
   const held = Promise.withResolvers<() => void>();
   RequestRouter.prototype.send = function holdDeletion(request) {
     const isDeletion = Buffer.from(request.commands).includes(encode(['DEL', 'k']));
-    if (isDeletion) held.resolve(() => send.call(this, request));
-    else send.call(this, request);
+    if (!isDeletion) send.call(this, request);
+    else if (refusal === undefined) held.resolve(() => send.call(this, request));
+    else {
+      this.hold(refusal.length);
+      held.resolve(() => request.onReplies(Buffer.from(refusal)));
+    }
   };
   mover.command('MOVE', 'k', '1');
   const resume = await held.promise;
@@ -43,16 +47,23 @@ describe('MOVE', () => {
     [['SELECT 1', 'MOVE k 2'], ':1', ['', '', 'x']],
   ] as const) {
     it(`has a result of Redis if another client sends ${lines.join(', ')}`, async () => {
-      expect(await moveDuring(...lines)).to.deep.equal({ reply, lists });
+      expect(await moveDuring(lines)).to.deep.equal({ reply, lists });
     });
   }
+
+  it("has an unknown outcome if it can't delete the source", async () => {
+    expect(await moveDuring([], '-NOREPLICAS too few\r\n')).to.deep.equal({
+      reply: '-UNKNOWN both databases can have the key now: NOREPLICAS too few',
+      lists: ['x', 'x', ''],
+    });
+  });
 
   for (const [line, target] of [
     ['RPUSH k t', 'x,t'],
     ['LPOP k', ''],
   ] as const) {
     it(`does not undo ${line} in the target if the source has changed, too`, async () => {
-      const { reply, lists } = await moveDuring('RPUSH k s', 'SELECT 1', line);
+      const { reply, lists } = await moveDuring(['RPUSH k s', 'SELECT 1', line]);
       expect(lists).to.deep.equal(['x,s', target, '']);
       expect(reply).to.match(/^-ERR the key has changed in both databases/);
     });
