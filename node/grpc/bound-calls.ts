@@ -60,17 +60,22 @@ export function boundCall(call: Call, memory: CallMemory, messageBytesMax: numbe
   const requests = new RequestMemory(messageBytesMax);
   const share = memory.openCall(bytesOf(metadata), {
     waitsForClient: () => stream.writableLength > 0 || requests.isBegun,
-    cutOff: () => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM),
+    // A refused call is already closed, but waits until its client has read the earlier answers.
+    cutOff: () =>
+      stream.closed ? stream.destroy() : stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM),
   });
+  // grpc-js keeps and unpacks all bytes that it gets, also those of a refused call.
+  const decoders = stream.listeners('data');
+  stream.removeAllListeners('data');
   if (share === undefined) {
     // grpc-js must begin the call before it can be refused.
     process.nextTick(() => refuse(call, stream));
     return;
   }
   stream.once('close', () => share.close());
-  // This listener must run before that of grpc-js, which keeps the bytes.
-  stream.prependListener('data', (chunk: Buffer) => {
-    if (!share.reserve(requests.add(chunk))) refuse(call, stream);
+  stream.on('data', (chunk: Buffer) => {
+    if (refused.has(stream) || !share.reserve(requests.add(chunk))) refuse(call, stream);
+    else for (const decode of decoders) decode.call(stream, chunk);
   });
   const send = call.sendMessage.bind(call);
   call.sendMessage = (message, sent) => {

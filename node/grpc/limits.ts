@@ -105,6 +105,13 @@ export const strangerCosts = {
   /** Node.js accepts a thousand invalid frames before it ends their connection. */
   protocolError: 10,
 } as const;
+/**
+ * The work of all frames of one such call, which is enough for a hundred requests of reflection. More: frames that wait in
+ * open calls take more memory.
+ */
+export const strangerCostOfCallMax = 50;
+/** A frame is copied if its read was more than so many times as long. Lower: long values are copied once more. */
+export const sharedReadRatioMax = 4;
 /** How often the received bytes of strangers are counted. Longer: a flood can fill more connections before it is noticed. */
 export const strangerSweepMs = 50;
 /** Bytes of a message without content in a stream. Many empty messages must also count. */

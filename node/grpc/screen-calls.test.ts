@@ -1,21 +1,24 @@
+import { createHook } from 'node:async_hooks';
 import { once } from 'node:events';
-import { connect as connectHttp2 } from 'node:http2';
-import { connect } from 'node:net';
+import { connect as connectHttp2, createServer } from 'node:http2';
+import { type AddressInfo, connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { callBytes } from './limits.ts';
+import { screenCalls } from './screen-calls.ts';
 import { callUnary, startGrpcHarness } from './testing/grpc-harness.ts';
 import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
 const watch = '/grpc.health.v1.Health/Watch';
+const reflection = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 const paths = [
   ...['/unknown', '/ä', '/grpc.health.v1.Health/Check', watch],
   ...['/rdb.v1.KeyValue/Get', '/rdb.v1.KeyValue/Stream'],
-  '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
+  reflection,
 ];
 const headers = fc.record(
   {
@@ -53,6 +56,48 @@ describe('hostile gRPC calls', () => {
       { numRuns: randomRuns(600) },
     );
   }).timeout(120_000);
+
+  it('keep no read buffer with a short frame', async () => {
+    const server = createServer().listen(0, '127.0.0.1');
+    screenCalls(server, () => expect.fail());
+    await once(server, 'listening');
+    const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    socket.write(beginCall(watch));
+    const [stream] = await once(server, 'stream');
+    socket.write(
+      Buffer.concat([frame('data', Buffer.of(0)), frame('unknown', Buffer.alloc(16_000))]),
+    );
+    const [chunk] = (await once(stream, 'data')) as [Buffer];
+    socket.destroy();
+    await new Promise((resolve) => server.close(resolve));
+    expect(chunk.buffer.byteLength).to.equal(1);
+  });
+
+  it('are not unpacked if there is no room for the result', async () => {
+    const engine = new MemoryEngine({ shards: 1 }).asEngine();
+    await using harness = await startGrpcHarness(engine, { callBytesMax: 4 * callBytes });
+    const session = connectHttp2(`http://${harness.address}`, {
+      settings: { initialWindowSize: 0 },
+    });
+    let unpacked = 0;
+    const hook = createHook({
+      init: (_, type) => {
+        unpacked += Number(type === 'ZLIB');
+      },
+    });
+    const packed = gzipSync(Buffer.alloc(100_000));
+    hook.enable();
+    const call = session.request({ ...headersOf(reflection), 'grpc-encoding': 'gzip' });
+    // The first answer can't be sent, so a refusal doesn't end the call.
+    call.write(Buffer.alloc(5));
+    await once(call, 'response');
+    const message = Buffer.concat([Buffer.of(1, 0, 0, 0, packed.length), packed]);
+    await new Promise((resolve) => call.write(message, resolve));
+    await new Promise((resolve) => session.ping(resolve));
+    hook.disable();
+    session.destroy();
+    expect(unpacked).to.equal(0);
+  });
 
   it('keep no metadata that the node does not use', async () => {
     await using harness = await startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine());

@@ -1,5 +1,6 @@
 /** Protects grpc-js from calls that it can't handle. They need no login, because it fails before the interceptors. */
-import type { Http2Server, IncomingHttpHeaders } from 'node:http2';
+import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { sharedReadRatioMax } from './limits.ts';
 
 /** grpc-js would make a buffer for each comma in a header that ends with `-bin`, and log each invalid name. */
 const usedHeaders = [
@@ -17,6 +18,7 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
     stream.on('error', ignoreError);
     // The call was cancelled in the packet that began it. An answer would throw.
     if (stream.destroyed || stream.closed) return;
+    copyShortFrames(stream);
     const used: IncomingHttpHeaders = {};
     for (const name of usedHeaders) {
       const value = headers[name];
@@ -29,6 +31,16 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
       onFault(fault);
     }
   });
+}
+
+/** A frame shares the buffer of a whole read, but only its own bytes count as memory of its call. */
+function copyShortFrames(stream: ServerHttp2Stream): void {
+  const push = stream.push.bind(stream);
+  stream.push = (chunk: Buffer | null) => {
+    const isShort = chunk !== null && chunk.length * sharedReadRatioMax < chunk.buffer.byteLength;
+    // The pool of small buffers would be shared in the same way.
+    return push(isShort ? new Uint8Array(chunk) : chunk);
+  };
 }
 
 /** After an error, `close` follows. */

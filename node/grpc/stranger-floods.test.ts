@@ -21,6 +21,7 @@ const floods = [
   ['empty messages', reflection, 4, frame('data', Buffer.alloc(16_000))],
   ['single bytes', reflection, 6_000, oneByte],
   ['single bytes behind a request', '/grpc.health.v1.Health/Watch', 6_000, oneByte],
+  ['some hundred bytes that wait in a call', '/grpc.health.v1.Health/Watch', 600, oneByte],
   ['GOAWAY', reflection, 6_000, frame('goaway', Buffer.alloc(8))],
 ] as const;
 

@@ -7,6 +7,7 @@ import type { Http2Session, ServerHttp2Session, ServerHttp2Stream } from 'node:h
 import {
   strangerCallsMax,
   strangerCallsOfConnection,
+  strangerCostOfCallMax,
   strangerCosts,
   strangerPeriodMs,
   strangerSweepMs,
@@ -69,10 +70,19 @@ export class StrangerFloods {
     const byte = this.#options.readsRequests(path) ? decodedByte : 0;
     // Frames from the first read of a connection are already there.
     const { length: frames } = (stream as unknown as { readableBuffer: Buffer[] }).readableBuffer;
-    this.#admitWork(sender, 1 + frames * frame + stream.readableLength * byte);
+    let total = 0;
+    const admitFrames = (count: number, bytes: number): boolean => {
+      const calls = count * frame + bytes * byte;
+      total += calls;
+      const isTooLong = total > strangerCostOfCallMax && this.#options.isStranger(sender.session);
+      if (isTooLong) this.#closeSender(sender);
+      return !isTooLong && this.#admitWork(sender, calls);
+    };
+    this.#admitWork(sender, 1);
+    admitFrames(frames, stream.readableLength);
     const push = stream.push.bind(stream);
     stream.push = (chunk: Buffer | null) =>
-      (chunk === null || this.#admitWork(sender, frame + chunk.length * byte)) && push(chunk);
+      (chunk === null || admitFrames(1, chunk.length)) && push(chunk);
   }
 
   /** Some frames have no event at all, such as WINDOW_UPDATE. */
@@ -105,11 +115,15 @@ export class StrangerFloods {
     this.#calls.set(sender, own);
     this.#totalCalls += calls;
     if (this.#totalCalls <= strangerCallsMax || own <= strangerCallsOfConnection) return true;
+    this.#closeSender(sender);
+    return false;
+  }
+
+  #closeSender({ session, address }: Sender): void {
     // Node.js and grpc-js still use the connection in this tick.
     queueMicrotask(() => {
-      sender.session.destroy();
-      this.#options.onFlood(sender.address);
+      session.destroy();
+      this.#options.onFlood(address);
     });
-    return false;
   }
 }
