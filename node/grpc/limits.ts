@@ -101,6 +101,8 @@ export const strangerCosts = {
   frame: 1 / 10,
   /** Five bytes are enough for a message. */
   decodedByte: 1 / 256,
+  /** Each compressed message gets its own stream of zlib. */
+  compressedByte: 1 / 32,
   receivedByte: 1 / 32_768,
   /** Node.js accepts a thousand invalid frames before it ends their connection. */
   protocolError: 10,

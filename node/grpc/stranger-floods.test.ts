@@ -54,6 +54,16 @@ describe('a gRPC connection without a login', () => {
     }
   });
 
+  it('is closed earlier if its messages are compressed', async () => {
+    await using harness = await startWithPassword();
+    const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
+    const messages = frame('data', Buffer.alloc(2_000, Buffer.of(1, 0, 0, 0, 0)));
+    socket
+      .resume()
+      .write(Buffer.concat([beginCall(reflection, { 'grpc-encoding': 'gzip' }), messages]));
+    await new Promise((resolve) => socket.once('close', resolve));
+  });
+
   it('learns that it needs one, also if its request is long', async () => {
     await using harness = await startWithPassword();
     const session = connectHttp2(`http://${harness.address}`);

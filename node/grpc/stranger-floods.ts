@@ -3,7 +3,12 @@
  * arrived in one turn of the event loop, and so a flood would delay heartbeats. The interceptors of grpc-js see no frames, and
  * no calls of unknown methods. So this listens to Node.js.
  */
-import type { Http2Session, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import type {
+  Http2Session,
+  IncomingHttpHeaders,
+  ServerHttp2Session,
+  ServerHttp2Stream,
+} from 'node:http2';
 import {
   strangerCallsMax,
   strangerCallsOfConnection,
@@ -57,22 +62,26 @@ export class StrangerFloods {
     // The listener of grpc-js comes first, so it has already checked the login of this call.
     session.on('stream', (stream, headers) => {
       if (this.#options.isStranger(session)) {
-        this.#watchCall(sender, stream, headers[':path'] ?? '');
+        this.#watchCall(sender, stream, this.#costOfByte(headers));
       }
     });
     this.#strangers.add(sender);
     this.#sweep ??= setInterval(() => this.#countBytes(), strangerSweepMs).unref();
   }
 
+  #costOfByte(headers: IncomingHttpHeaders): number {
+    if (!this.#options.readsRequests(headers[':path'] ?? '')) return 0;
+    const isPlain = (headers['grpc-encoding'] ?? 'identity') === 'identity';
+    return isPlain ? strangerCosts.decodedByte : strangerCosts.compressedByte;
+  }
+
   /** Node.js pushes each frame into its stream. A paused stream emits no event for it. */
-  #watchCall(sender: Sender, stream: ServerHttp2Stream, path: string): void {
-    const { frame, decodedByte } = strangerCosts;
-    const byte = this.#options.readsRequests(path) ? decodedByte : 0;
+  #watchCall(sender: Sender, stream: ServerHttp2Stream, costOfByte: number): void {
     // Frames from the first read of a connection are already there.
     const { length: frames } = (stream as unknown as { readableBuffer: Buffer[] }).readableBuffer;
     let total = 0;
     const admitFrames = (count: number, bytes: number): boolean => {
-      const calls = count * frame + bytes * byte;
+      const calls = count * strangerCosts.frame + bytes * costOfByte;
       total += calls;
       const isTooLong = total > strangerCostOfCallMax && this.#options.isStranger(sender.session);
       if (isTooLong) this.#closeSender(sender);
