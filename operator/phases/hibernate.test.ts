@@ -78,6 +78,19 @@ describe('hibernation', () => {
     expect(world.eventReasons()).not.to.include('ShardsReset');
   });
 
+  it("is not confused with pods that fail while a new template can't start", async () => {
+    world.create({ replicationFactor: 3, persistence, image: 'r-db:good' });
+    await world.settle();
+    world.kubernetes.brokenImages.add('r-db:typo');
+    world.editSpec({ image: 'r-db:typo' });
+    await world.settle();
+    const uids = () => pods().map(({ metadata }) => metadata.uid);
+    const before = uids();
+    for (const { metadata } of pods()) world.kubernetes.breakPod(metadata.name);
+    await world.settle();
+    expect(uids()).to.deep.equal(before);
+  });
+
   it('keeps the Secret without which nobody can read the volumes', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

@@ -68,13 +68,9 @@ export function planReplacement(
   if (blocking?.blocksOthers === true && !holdsOnlyCopy(observed, blocking.node.name)) {
     return { kind: 'replace', node: blocking.node, outdated: names };
   }
-  // All pods have started with a wrong template, as after a hibernation. New pods can need the volumes of the others.
-  const first = outdated.find(({ name }) => !isSpare(observed, name));
-  const isStranded = outdated.every(
-    (node) => !isReady(node.pod) && keepsVolume(observed, node, template),
-  );
-  if (first !== undefined && isStranded && !isEnding) {
-    return { kind: 'replace', node: first, outdated: names, isOnlyStored: true };
+  const stranded = isEnding ? undefined : findStrandedNode(observed, { template, outdated, fresh });
+  if (stranded !== undefined) {
+    return { kind: 'replace', node: stranded, outdated: names, isOnlyStored: true };
   }
   // If a new pod does not become ready, stop. The next one would fail, too.
   const busy = isEnding || (!isCutOff && fresh.some(({ pod }) => !isReady(pod)));
@@ -112,6 +108,25 @@ export function replaceOnlyCopy(
   return keepsVolume(observed, node, template)
     ? { kind: 'replace', node, outdated, isOnlyStored: true }
     : { kind: 'ask', outdated, why: 'OneCopy' };
+}
+
+interface Rollout {
+  readonly template: PodTemplate;
+  readonly outdated: readonly ObservedNode[];
+  readonly fresh: readonly ObservedNode[];
+}
+
+/**
+ * All pods can start with a wrong template, as after a hibernation. Then their copies never get in sync, but the volumes
+ * have the data. New pods may need these volumes to become ready, so it is enough that their processes have started.
+ */
+function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rollout) {
+  const isStranded = (node: ObservedNode): boolean =>
+    !isReady(node.pod) && keepsVolume(observed, node, template);
+  const hasStarted = ({ pod, lease }: ObservedNode): boolean =>
+    pod !== undefined && lease?.content?.podUid === pod.metadata.uid;
+  if (!outdated.every(isStranded) || !fresh.every(hasStarted)) return undefined;
+  return outdated.find(({ name }) => !isSpare(observed, name));
 }
 
 function keepsVolume(observed: Observed, node: ObservedNode, template: PodTemplate): boolean {
