@@ -1,4 +1,3 @@
-import { metricsKeptMs } from '@r-db/kubernetes/limits.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { Findings } from './findings.ts';
@@ -27,7 +26,7 @@ describe('the findings of a soak test', () => {
     findings.observeMemory(0.5);
     expect(lines).to.deep.equal([]);
     findings.judge(refusal({}));
-    for (let left = soakLimits.looksAfterRefusal; left > 1; left--) findings.observeMemory(0.4);
+    findings.observeMemory(0.4);
     expect(lines).to.deep.equal([]);
     findings.observeMemory(0.4);
     findings.judge(refusal({ shard: 2 }));
@@ -47,17 +46,6 @@ describe('the findings of a soak test', () => {
     });
     findings.judge(refusal({ error: 'IDLE_CONNECTION_LOST', atMs: Date.now() + 1 }));
     expect(findings.total).to.equal(2);
-  });
-
-  it('wait for a sample of the memory that is newer than the error', () => {
-    const findings = new Findings({ print: () => {}, evicts: false });
-    findings.judge(refusal({}));
-    for (let ageMs = 0; ageMs <= metricsKeptMs; ageMs += soakLimits.observeMs) {
-      findings.observeMemory(0.8);
-    }
-    findings.observeMemory(0.95);
-    findings.finish();
-    expect(findings.total).to.equal(0);
   });
 
   it('never accept an out-of-memory error from nodes that evict keys', () => {

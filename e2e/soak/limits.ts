@@ -43,11 +43,8 @@ export const soakLimits = {
    * nodes.
    */
   observeMs: 500,
-  /**
-   * Samples after an out-of-memory error until it is judged. Only the last one is certainly newer than the error:
-   * one can be in flight, and nodes reuse their page of metrics for the time of two more.
-   */
-  looksAfterRefusal: 4,
+  /** Samples after an out-of-memory error until it is judged, because reports arrive late. */
+  looksAfterRefusal: 2,
   /** Interval between two operations of one shard's writer during the faults. */
   churnMs: 25,
   /** Interval between two operations of a recorded task, because 64 shards share two processors. */
