@@ -16,6 +16,7 @@ import {
   kubectl,
   makeNamespace,
   tryKubectl,
+  wait,
 } from '../support/kubectl.ts';
 import { requireOperator } from '../support/operator.ts';
 
@@ -163,10 +164,10 @@ describe('users and TLS', function () {
       return map.data['ca.crt'] ?? '';
     };
     await patch({ tls: { mode: 'Managed', plainConnections: 'Accepted' } });
-    await waitUntil('the operator publishes its authority', replacedMs, async () => {
-      writeFileSync(join(folder, 'ca.crt'), await readCa().catch(() => ''));
-      return (await condition('Ready'))?.status === 'True' || 'pods are being replaced';
-    });
+    await wait('create', 60, '-n', namespace, `configmap/${name}-ca`);
+    // kubectl ignores the condition while it describes the earlier spec.
+    await wait('condition=Ready', replacedMs / 1000, '-n', namespace, `rdb/${name}`);
+    writeFileSync(join(folder, 'ca.crt'), await readCa());
     const shop = [...tls(), ...as('shop', 'changed')];
     await untilAll(shop, ['ACL', 'WHOAMI'], /^shop$/);
     await untilAll(as('shop', 'changed'), ['ACL', 'WHOAMI'], /^shop$/);
