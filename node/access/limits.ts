@@ -41,4 +41,6 @@ export const accessLimits = {
    * such connections can delay users and heartbeats.
    */
   strangerStepsMax: 2,
+  /** TLS records of a connection without a login in one turn. A login fits even if each byte has its own record. */
+  strangerRecordsMax: 512,
 } as const;

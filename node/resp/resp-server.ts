@@ -25,6 +25,7 @@ import { ReceivedInput } from './received-input.ts';
 import { RespConnection } from './resp-connection.ts';
 import type { ConnectionContext, Services } from './resp-context.ts';
 import { SlowSenders } from './slow-senders.ts';
+import { limitStrangerRecords } from './stranger-records.ts';
 import { UnsentReplies } from './unsent-replies.ts';
 import { WaitingClients } from './waiting-clients.ts';
 
@@ -435,6 +436,7 @@ export class RespServer {
     client.isMonitored = this.#context.pubsub.hasMonitors;
     client.updateGuard();
     const connection = new RespConnection(this.#context, { socket, handle, client, router });
+    limitStrangerRecords(socket, client);
     this.#connections.set(client.id, connection);
     newcomer.connection = connection;
     client.endLoginWait = this.#waitingLogins.delete.bind(this.#waitingLogins, newcomer);

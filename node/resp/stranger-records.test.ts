@@ -1,0 +1,55 @@
+import { once } from 'node:events';
+import { connect as connectPlain } from 'node:net';
+import { Duplex } from 'node:stream';
+import { connect } from 'node:tls';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { accessLimits } from '../access/limits.ts';
+import { UserReader } from '../access/read-users.ts';
+import { makeAuthority } from '../server/testing/make-certificate.ts';
+import { serveResp } from '../server/testing/serve-resp.ts';
+
+const authority = makeAuthority();
+const ca = authority.certificate;
+const certificates = { ...authority.issue('node'), authorities: ca, clients: 'None' } as const;
+const { table: users } = new UserReader().read(
+  { users: '', password: 'secret', passwordsDirectory: undefined },
+  new Map(),
+);
+
+/** Sends each byte in its own record, and all records at once. Returns the replies until the connection closes. */
+async function sendByteRecords(text: string): Promise<string> {
+  await using served = await serveResp({ certificates, users });
+  const plain = connectPlain(served.port, '127.0.0.1');
+  const wire = new Duplex({
+    read: () => undefined,
+    write(record: Buffer, _, done) {
+      plain.write(record);
+      done();
+    },
+  });
+  plain.on('data', (bytes) => wire.push(bytes)).on('error', () => undefined);
+  plain.on('close', () => wire.push(null));
+  const secure = connect({ socket: wire, host: '127.0.0.1', ca });
+  await once(secure, 'secureConnect');
+  plain.cork();
+  for (const byte of text) {
+    await new Promise((resolve) => {
+      secure.write(byte, resolve);
+    });
+  }
+  plain.uncork();
+  return (await secure.toArray()).join('');
+}
+
+describe('many short TLS records', () => {
+  const commands = `GET ${'k'.repeat(4 * accessLimits.strangerRecordsMax)}\r\nQUIT\r\n`;
+
+  it('end the connection of a stranger', async () => {
+    expect(await sendByteRecords(commands)).to.equal('');
+  });
+
+  it('are accepted behind a login', async () => {
+    expect(await sendByteRecords(`AUTH secret\r\n${commands}`)).to.equal('+OK\r\n$-1\r\n+OK\r\n');
+  });
+});
