@@ -35,10 +35,12 @@ async function runProgram(specifier: string, args: readonly string[]): Promise<n
   try {
     path = fileURLToPath(import.meta.resolve(specifier));
   } catch (error) {
-    const name = specifier.split('/').slice(0, 2).join('/');
-    throw new Error(`the package ${name}, which this command needs, is not installed`, {
-      cause: error,
-    });
+    throw new Error(
+      'the package of the client lacks this command: run it in the repository or the image of r_db',
+      {
+        cause: error,
+      },
+    );
   }
   const child = spawn(process.execPath, [path, ...args], { stdio: 'inherit' });
   process.on('SIGINT', () => undefined);
