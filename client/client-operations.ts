@@ -10,6 +10,7 @@ import {
   type TouchRequest,
   type Operation as WireOperation,
 } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { checkOptions } from './check-options.ts';
 import {
   type Bytes,
   copyIfSmall,
@@ -99,12 +100,22 @@ export interface TouchResult {
 /** Creates operations for `client.batch`. */
 export const op = { get, read, set, delete: remove, increment, append, touch } as const;
 
+/** Throws RdbError INVALID unless `op` has created all operations. */
+export function checkOperations(operations: readonly Operation[]): void {
+  if (!Array.isArray(operations)) throw wrongType('a batch must be an array', operations);
+  for (const [index, operation] of operations.entries()) {
+    if (operation?.request !== undefined) continue;
+    throw wrongType(`operation ${index} must come from op.get, op.set and so on`, operation);
+  }
+}
+
 function get(key: Bytes, options: ReadOptions = {}): Operation<Value | undefined> {
   const operation = read(key, options);
   return { ...operation, read: (outcome) => operation.read(outcome).value };
 }
 
 function read(key: Bytes, options: ReadOptions = {}): Operation<ReadResult> {
+  checkOptions('read', options);
   const bytes = toBytes(key);
   checkChoice('consistency', ['linearizable', 'any-replica'], options.consistency);
   const anyReplica = options.consistency === 'any-replica';
@@ -126,6 +137,7 @@ function read(key: Bytes, options: ReadOptions = {}): Operation<ReadResult> {
 }
 
 function set(key: Bytes, value: Bytes, options: SetOptions = {}): Operation<SetResult> {
+  checkOptions('set', options);
   const { condition, ifVersion, keepExpiry } = options;
   const expiry: SetRequest['expiry'] = keepExpiry
     ? requireOneExpiry([{ $case: 'keepExpiry', value: true }, expiryOf(options)])
@@ -150,6 +162,7 @@ function set(key: Bytes, value: Bytes, options: SetOptions = {}): Operation<SetR
 }
 
 function remove(key: Bytes, options: DeleteOptions = {}): Operation<boolean> {
+  checkOptions('delete', options);
   const { ifVersion } = options;
   const condition = ifVersion === undefined ? {} : { ifVersion: versionToBytes(ifVersion) };
   const value = { key: toBytes(key), ...condition, requestId: undefined };
@@ -181,6 +194,7 @@ function append(key: Bytes, value: Bytes): Operation<number> {
 }
 
 function touch(key: Bytes, options: TouchOptions = {}): Operation<TouchResult | undefined> {
+  checkOptions('touch', options);
   const expiry: TouchRequest['expiry'] = options.removeExpiry
     ? requireOneExpiry([{ $case: 'removeExpiry', value: true }, expiryOf(options)])
     : expiryOf(options);

@@ -5,6 +5,7 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { ScanRequest, ScanResponse } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { findShard } from '@r-db/proto/slot-ranges.ts';
+import { checkOptions } from './check-options.ts';
 import { leaderAddress, type Topology } from './client-topology.ts';
 import {
   type Bytes,
@@ -65,6 +66,7 @@ export async function* scanKeys(
   options: ScanOptions,
   timeoutMs: number,
 ): AsyncGenerator<ScanEntry, void, undefined> {
+  checkOptions('scan', options);
   const scan = new KeyScan(router, options, options.timeoutMs ?? timeoutMs);
   for await (const page of scan.pages()) {
     const token = scan.token();

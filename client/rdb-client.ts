@@ -2,7 +2,9 @@
 import type { ReadShardResponse } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import type { StatsResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { formatAddress, grpcPort } from './addresses.ts';
+import { checkOptions } from './check-options.ts';
 import {
+  checkOperations,
   type DeleteOptions,
   type Operation,
   op,
@@ -126,26 +128,26 @@ export class Client implements AsyncDisposable {
   }
 
   /** Returns the value of a key; undefined if the key does not exist. */
-  get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Value | undefined> {
-    return this.#createAndRun(() => op.get(key, options), options);
+  async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Value | undefined> {
+    return this.#runOperation(op.get(key, options), options);
   }
 
   /**
    * Returns the value of a key and its maximal age. Use it for reads with
    * `consistency: 'any-replica'`.
    */
-  read(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<ReadResult> {
-    return this.#createAndRun(() => op.read(key, options), options);
+  async read(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<ReadResult> {
+    return this.#runOperation(op.read(key, options), options);
   }
 
   /** Stores a value. Removes the expiry of the key, unless the options set or keep one. */
-  set(key: Bytes, value: Bytes, options: SetOptions & CallOptions = {}): Promise<SetResult> {
-    return this.#createAndRun(() => op.set(key, value, options), options);
+  async set(key: Bytes, value: Bytes, options: SetOptions & CallOptions = {}): Promise<SetResult> {
+    return this.#runOperation(op.set(key, value, options), options);
   }
 
   /** Removes a key. Returns true if the key existed. */
-  delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<boolean> {
-    return this.#createAndRun(() => op.delete(key, options), options);
+  async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<boolean> {
+    return this.#runOperation(op.delete(key, options), options);
   }
 
   /**
@@ -153,18 +155,27 @@ export class Client implements AsyncDisposable {
    * Rejects with NOT_AN_INTEGER if the value is not an integer, and with OVERFLOW if the sum
    * exceeds 64 bits.
    */
-  increment(key: Bytes, by: bigint | number = 1n, options: CallOptions = {}): Promise<bigint> {
-    return this.#createAndRun(() => op.increment(key, by), options);
+  async increment(
+    key: Bytes,
+    by: bigint | number = 1n,
+    options: CallOptions = {},
+  ): Promise<bigint> {
+    checkOptions('call', options);
+    return this.#runOperation(op.increment(key, by), options);
   }
 
   /** Appends to a value and returns its new length in bytes. A missing key counts as empty. */
-  append(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<number> {
-    return this.#createAndRun(() => op.append(key, value), options);
+  async append(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<number> {
+    checkOptions('call', options);
+    return this.#runOperation(op.append(key, value), options);
   }
 
   /** Reads, sets or removes the expiry of a key. Returns undefined if the key does not exist. */
-  touch(key: Bytes, options: TouchOptions & CallOptions = {}): Promise<TouchResult | undefined> {
-    return this.#createAndRun(() => op.touch(key, options), options);
+  async touch(
+    key: Bytes,
+    options: TouchOptions & CallOptions = {},
+  ): Promise<TouchResult | undefined> {
+    return this.#runOperation(op.touch(key, options), options);
   }
 
   /**
@@ -176,6 +187,8 @@ export class Client implements AsyncDisposable {
     operations: Operations,
     options: CallOptions = {},
   ): Promise<Outcomes<Operations>> {
+    checkOperations(operations);
+    checkOptions('call', options);
     const order = new KeyOrder();
     const outcomes = await Promise.all(
       operations.map(async (operation): Promise<Outcome<unknown>> => {
@@ -287,14 +300,6 @@ export class Client implements AsyncDisposable {
   /** Drains the client at the end of a block with `await using client = await connect(…)`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.drain();
-  }
-
-  /** Turns an exception during the creation of the operation into a rejection. */
-  async #createAndRun<Result>(
-    create: () => Operation<Result>,
-    options: CallOptions,
-  ): Promise<Result> {
-    return this.#runOperation(create(), options);
   }
 
   async #runOperation<Result>(

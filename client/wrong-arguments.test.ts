@@ -1,7 +1,7 @@
 /** Callers in JavaScript have no compiler that checks their arguments. */
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { type Client, connect } from './mod.ts';
+import { type Client, connect, op } from './mod.ts';
 import { startFakeCluster } from './testing/fake-grpc-cluster.ts';
 
 const calls: Readonly<Record<string, (client: Client, wrong: never) => Promise<unknown>>> = {
@@ -31,6 +31,29 @@ describe('an argument of a wrong type', () => {
         expect(await client.get('other')).to.equal(undefined);
         expect(await failure).to.include({ reason: 'INVALID' });
       }
+    });
+  }
+});
+
+describe('a call in the style of a Redis client', () => {
+  const redisCalls: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
+    'words as options': (client) => client.set('k', 'new', 'NX' as never),
+    'an unknown option of set': (client) => client.set('k', 'new', { NX: true } as never),
+    'an unknown option of append': (client) => client.append('k', 'new', { EX: 1 } as never),
+    'an unknown option of scan': (client) => client.scan({ MATCH: 'a*' } as never).next(),
+    'a second key': (client) => client.delete('k', 'other' as never),
+    'seconds as options': (client) => client.touch('k', 5 as never),
+    'a callback': (client) => client.get('k', (() => undefined) as never),
+    'words in a batch': (client) => client.batch([op.set('k', 'new'), ['GET', 'k'] as never]),
+    'a gap in a batch': (client) => client.batch([op.set('k', 'new'), null as never]),
+  };
+  for (const [name, call] of Object.entries(redisCalls)) {
+    it(`is rejected for ${name}, and changes nothing`, async () => {
+      await using cluster = await startFakeCluster({ shards: 1 });
+      await using client = await connect({ addresses: [cluster.nodes[0]?.address ?? ''] });
+      await client.set('k', 'old');
+      expect(await call(client).catch((error: unknown) => error)).to.include({ reason: 'INVALID' });
+      expect((await client.get('k'))?.text).to.equal('old');
     });
   }
 });
