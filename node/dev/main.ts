@@ -17,6 +17,7 @@ await run().catch((error: unknown) => {
 async function run(): Promise<void> {
   const options = readCommandLine();
   if (options === undefined) return;
+  reportIgnoredSettings();
   const ports = planPorts(options.port, options.nodes);
   const stop = new AbortController();
   const stopped = new Promise<void>((resolve) => {
@@ -67,6 +68,13 @@ function readCommandLine(): DevOptions | undefined {
     process.exitCode = exit.wrongUse;
   }
   return undefined;
+}
+
+/** Otherwise a person could believe that the cluster has users or TLS. */
+function reportIgnoredSettings(): void {
+  const names = Object.keys(process.env).filter((name) => name.startsWith('RDB_'));
+  if (names.length === 0) return;
+  process.stderr.write(`A local cluster ignores ${names.join(', ')}. --help lists its options.\n`);
 }
 
 function countNoun(number: number, noun: string): string {

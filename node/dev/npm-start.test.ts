@@ -66,8 +66,11 @@ describe('npm start', function () {
 
   it('prints how to reach the cluster, and ends cleanly on Ctrl-C', async () => {
     const port = await freeBase(2);
-    const supervisor = run('--nodes', '2', '--port', String(port), '--shards', '4');
+    const supervisor = run('--nodes', '2', '--port', String(port), '--shards', '4', {
+      RDB_USERS: '[]',
+    });
     await ready(supervisor);
+    expect(supervisor.output.text).to.match(/A local cluster ignores .*RDB_USERS/);
     expect(supervisor.output.text).to.contain(`redis-cli -p ${port} set a 1`);
     expect(supervisor.output.text).to.contain(`rdb status --addresses 127.0.0.1:${port + 1000}`);
     expect(supervisor.output.text).to.contain(`${port + 1000}, ${port + 1001}`);
