@@ -29,6 +29,7 @@ export class ObservationHistory {
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
+  readonly #reportedGenerations = new Map<string, string>();
   readonly #loads = new Map<string, LoadHistory>();
 
   /** Records that a node Lease named this incarnation and this pod. */
@@ -84,6 +85,15 @@ export class ObservationHistory {
 
   knownPeerSecret(clusterUid: string): PeerSecret | undefined {
     return this.#peerSecrets.get(clusterUid);
+  }
+
+  /** Records the annotation with the reported generations, in case somebody deletes the ConfigMap. */
+  recordReportedGenerations(clusterUid: string, annotation: string): void {
+    setBounded(this.#reportedGenerations, clusterUid, annotation);
+  }
+
+  knownReportedGenerations(clusterUid: string): string | undefined {
+    return this.#reportedGenerations.get(clusterUid);
   }
 
   /** Adds a sample of a cluster's load, and returns the samples of the last `keepMs`. */

@@ -5,6 +5,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import { namesText, rangesText } from '../condition-format.ts';
+import { annotationOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { stayingNodes } from '../observe-cluster.ts';
@@ -14,8 +15,8 @@ import {
   currentGenerations,
   findUnreportedLosses,
   formatReportedGenerations,
+  parseReportedGenerations,
   type ReportedGenerations,
-  readReportedGenerations,
 } from '../plan/reported-generations.ts';
 import { asCluster, asObject, type RDbCluster } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -26,9 +27,9 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
  */
 export async function reportDataLosses(context: Context): Promise<ReportedGenerations | undefined> {
   const { observed, cluster, tools, nowMs, findings } = context;
-  const reported = readReportedGenerations(observed.configMap, observed.shardCount);
+  const { reported, isSaved } = readReportedGenerations(context);
   const losses = findUnreportedLosses(observed, reported, { history: tools.history, nowMs });
-  if (losses.shards.size === 0) return undefined;
+  if (losses.shards.size === 0) return isSaved ? undefined : reported;
   if (losses.unsettledMs !== undefined) {
     requestRecheck(findings, losses.unsettledMs);
     if (losses.recovered.size === 0) return undefined;
@@ -49,6 +50,15 @@ export async function reportDataLosses(context: Context): Promise<ReportedGenera
     });
   }
   return currentGenerations(observed, reported, nowMs);
+}
+
+/** A ConfigMap that was created again lacks the annotation. Without it, every old generation would look like a new loss. */
+function readReportedGenerations({ observed, cluster, tools: { history } }: Context) {
+  const { configMap, shardCount } = observed;
+  const saved = configMap && annotationOf(configMap, annotations.reportedGenerations);
+  if (saved !== undefined) history.recordReportedGenerations(cluster.metadata.uid, saved);
+  const known = history.knownReportedGenerations(cluster.metadata.uid);
+  return { reported: parseReportedGenerations(known, shardCount), isSaved: known === saved };
 }
 
 /**

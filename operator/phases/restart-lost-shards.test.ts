@@ -38,6 +38,11 @@ describe('total loss of shards', () => {
     world.kubernetes.removePod(name);
   }
 
+  function deleteConfigMap(): void {
+    const { ConfigMap } = resourceTypes;
+    world.api.objects.delete(ConfigMap, world.get(ConfigMap, 'demo-config') as never);
+  }
+
   async function settleReported(): Promise<void> {
     await world.settle();
     world.offsetMs += limits.failoverSettledMs;
@@ -74,6 +79,29 @@ describe('total loss of shards', () => {
     expect(world.reasonOf('Degraded')).to.equal('NoFault');
     expect(world.eventReasons()).to.deep.equal(events);
     expect(world.cluster.status?.lastFailovers).to.have.length(1);
+  });
+
+  it('reports no old loss after somebody has deleted the ConfigMap, but a new one', async () => {
+    world.create();
+    await world.settle();
+    world.kubernetes.restartContainer('demo-1');
+    await settleReported();
+    // A Lease keeps only its last failover, so the time of a loss doesn't stay there.
+    world.edit(resourceTypes.Lease, 'demo-shard-2', (lease) => {
+      const { 'rdb.dev/last-failover': _, ...others } = lease.metadata.annotations ?? {};
+      return { ...lease, metadata: { ...lease.metadata, annotations: others } };
+    });
+    world.offsetMs += limits.resetReportedMs;
+    deleteConfigMap();
+    await settleReported();
+    world.restartOperator();
+    await settleReported();
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    expect(world.eventReasons().filter((reason) => reason === 'ShardsReset')).to.have.length(1);
+    deleteConfigMap();
+    world.kubernetes.restartContainer('demo-2');
+    await settleReported();
+    expect(world.condition('Degraded')?.message).to.match(/^2 shards of demo-2 restarted/);
   });
 
   it('starts the next generation at once if the kubelet reported the end of the pod', async () => {

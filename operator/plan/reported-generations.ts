@@ -5,9 +5,7 @@
  */
 
 import { recoveryCause } from '@r-db/proto/choose-copy.ts';
-import { annotationOf, type KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { annotations } from '../object-names.ts';
 import type { ObservationHistory } from '../observation-history.ts';
 import type { Observed } from '../observe-cluster.ts';
 import type { Failover } from '../rdbcluster.ts';
@@ -44,12 +42,10 @@ export function formatReportedGenerations({ timeMs, generations }: ReportedGener
 }
 
 /** Missing or invalid parts count as generation 1. */
-export function readReportedGenerations(
-  configMap: KubernetesObject | undefined,
+export function parseReportedGenerations(
+  text: string | undefined,
   shards: number,
 ): ReportedGenerations {
-  const text =
-    configMap === undefined ? undefined : annotationOf(configMap, annotations.reportedGenerations);
   const [time = '', runs = ''] = (text ?? '').split(' ');
   const generations: number[] = [];
   for (const run of runs.split(',')) {
