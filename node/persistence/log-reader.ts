@@ -8,6 +8,7 @@
 
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { VolumeError } from './errors.ts';
 import { limits } from './limits.ts';
@@ -112,7 +113,7 @@ async function endAt(
       const synced = await highestSynced(file, { from, after: position });
       if (synced > position) {
         throw new VolumeError(
-          `the log in ${folder} is damaged at position ${position}, although it was synced up to ${synced}. Restore the folder from a backup. Or delete it, if another node has its shards`,
+          `the log in ${folder} is damaged at position ${position}, although it was synced up to ${synced}. ${damagedVolumeAdvice}`,
         );
       }
     } finally {

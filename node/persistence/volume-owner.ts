@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import type { Disk } from './disk.ts';
 import { VolumeError } from './errors.ts';
 
@@ -33,7 +34,7 @@ export async function checkOwner(disk: Disk, folder: string, owner: VolumeOwner)
     const found = parseOwner(bytes);
     if (found === undefined) {
       const hasData = (await disk.list(join(folder, 'log'))).length > 0;
-      if (hasData) throw new VolumeError(`${path} is damaged: restore it from a backup`);
+      if (hasData) throw new VolumeError(`${path} is damaged. ${damagedVolumeAdvice}`);
       await file.truncate(0);
       await file.write(Buffer.from(JSON.stringify(expected)), 0);
     } else requireOwner(found, { folder, owner });

@@ -14,7 +14,7 @@ import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
 import { isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
-import { explainClaim } from './explain-claim.ts';
+import { adviseOnDamage, explainClaim } from './explain-claim.ts';
 
 export async function diagnoseNodes(context: Context): Promise<void> {
   const { observed, findings, cluster } = context;
@@ -85,7 +85,9 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   if (text === undefined) return undefined;
   const claimText = host === undefined ? await explainClaim(context, pod) : undefined;
   if (claimText !== undefined) return { reason: 'NodesUnhealthy', text: claimText };
-  if (uncertain === undefined) return { reason: 'NodesUnhealthy', text };
+  if (uncertain === undefined) {
+    return { reason: 'NodesUnhealthy', text: adviseOnDamage(context, pod, text) };
+  }
   const warnings = await tools.listWarnings({ kind: 'Pod', ...keyOf(pod) });
   const made = Date.parse(pod.metadata.creationTimestamp ?? '') || 0;
   // During an image pull, ignore older warnings. They may come from a temporary failure.

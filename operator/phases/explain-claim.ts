@@ -1,6 +1,7 @@
 /** Explains why a pod can't start because of its volume. */
+import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
-import { holdsOnlyCopy } from '../plan/plan-replacement.ts';
+import { holdsOnlyCopy, isSpare } from '../plan/plan-replacement.ts';
 import { conditionOf } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import { claimOfNode } from '../specs/volumes.ts';
@@ -13,11 +14,11 @@ export async function explainClaim(
   { observed, resolved, tools }: Context,
   pod: Pod,
 ): Promise<string | undefined> {
-  const { name: node, namespace } = pod.metadata;
+  const { name: node } = pod.metadata;
   const name = claimOfNode(node);
   const claim = observed.claims.find(({ metadata }) => metadata.name === name);
   if (claim === undefined) return undefined;
-  const renewal = `kubectl -n ${namespace} delete pvc ${name} --wait=false && kubectl -n ${namespace} delete pod ${node}`;
+  const renewal = renewalCommand(pod);
   if (claim.status?.['phase'] === 'Pending') {
     const wanted = resolved.persistence?.storageClassName;
     // Kubernetes never changes the class of a claim. One that names its volume can have data.
@@ -37,4 +38,17 @@ export async function explainClaim(
     return `${where}, because the volume has the only copy of some shards`;
   }
   return `${where}, or start with a new volume, because other nodes have the data: ${renewal}`;
+}
+
+/** A node with a damaged volume gives advice about its folder, which nobody can reach in a pod that crashes. */
+export function adviseOnDamage({ observed }: Context, pod: Pod, fault: string): string {
+  if (!fault.includes(damagedVolumeAdvice)) return fault;
+  const advice = isSpare(observed, pod.metadata.name)
+    ? `Start with a new volume, because other nodes have the data: ${renewalCommand(pod)}`
+    : 'Keep the volume, because it can have the only copy of some shards';
+  return `${fault.replace(`. ${damagedVolumeAdvice}`, '')}. ${advice}`;
+}
+
+function renewalCommand({ metadata: { name, namespace } }: Pod): string {
+  return `kubectl -n ${namespace} delete pvc ${claimOfNode(name)} --wait=false && kubectl -n ${namespace} delete pod ${name}`;
 }

@@ -1,5 +1,6 @@
 import type { V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
@@ -257,6 +258,34 @@ describe('the volumes of a cluster', () => {
         'demo-1: PersistentVolumeClaim data-demo-1 has no StorageClass, and Kubernetes has no default: ' +
         'set persistence.volumeClaim.storageClassName',
     );
+  });
+
+  function crashWithDamage(pod: string): void {
+    const msg = `"/data" is damaged. ${damagedVolumeAdvice}`;
+    const line = JSON.stringify({ level: 'fatal', err: { message: msg }, msg });
+    const container = {
+      ...{ name: 'node', restartCount: 3, state: { waiting: { reason: 'CrashLoopBackOff' } } },
+      lastState: { terminated: { exitCode: 1, message: `${line.slice(20)}\n` } },
+    };
+    const status = { phase: 'Running', containerStatuses: [container] };
+    world.kubernetes.broken.add(pod);
+    world.edit(resourceTypes.Pod, pod, (object) => ({ ...object, status }), 'status');
+  }
+
+  it('have a command for their replacement if they are damaged, while other nodes serve the data', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    crashWithDamage('demo-1');
+    await world.reconcile();
+    expect(world.condition('Degraded')?.message).to.equal(
+      'demo-1: CrashLoopBackOff (3 restarts, last exit code 1: "/data" is damaged). ' +
+        'Start with a new volume, because other nodes have the data: ' +
+        'kubectl -n default delete pvc data-demo-1 --wait=false && kubectl -n default delete pod demo-1',
+    );
+    for (const pod of ['demo-0', 'demo-2']) crashWithDamage(pod);
+    await world.reconcile();
+    const message = world.condition('Degraded')?.message;
+    expect(message).to.contain('Keep the volume').and.not.to.contain('delete');
   });
 
   for (const replicationFactor of [1, 3]) {

@@ -122,7 +122,13 @@ function describeLastExit({ lastState }: ContainerStatus): string {
   const { exitCode, reason, message } = lastState?.terminated ?? {};
   const why = reason === undefined || reason === 'Error' ? '' : `, ${reason}`;
   const code = exitCode === undefined ? '' : `, last exit code ${exitCode}`;
-  return `${code}${why}${message === undefined ? '' : `: ${message.trim()}`}`;
+  return `${code}${why}${message === undefined ? '' : `: ${findLastMessage(message)}`}`;
+}
+
+/** A node logs the cause of its end in the field `msg` of its last line. The kubelet can cut off the start of that line. */
+function findLastMessage(log: string): string {
+  const words = /"msg":"((?:[^"\\]|\\.)*)"\}\s*$/.exec(log)?.[1];
+  return words?.replace(/\\(["\\])/g, '$1') ?? log.trim();
 }
 
 export function conditionOf(pod: Pod, type: string) {
