@@ -2,7 +2,6 @@
  * Answers batches without decoding them. The engine decodes, executes and encodes ordinary operations, which takes a
  * third of the time. `runBatch` runs everything else: users with limits, request IDs, errors, waits and long values.
  */
-import { Metadata, status } from '@grpc/grpc-js';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import {
   BatchRequest,
@@ -13,10 +12,11 @@ import type { User } from '../access/user.ts';
 import type { EncodedRun } from '../engine/encoded-batches.ts';
 import type { Outcome } from '../replication/batches.ts';
 import { runBatch, type WaitLimit } from './batch.ts';
+import { decodeRequest } from './bounded-reader.ts';
+import { CallError } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
-import { answerBytesMax, commitMsMax } from './limits.ts';
+import { answerBytesMax, batchNumbersMax, commitMsMax } from './limits.ts';
 import { PendingCommits } from './pending-commits.ts';
-import { serviceError } from './status.ts';
 import { errorResult } from './wire-results.ts';
 
 type Patience = WaitLimit & { readonly user: User };
@@ -30,15 +30,24 @@ export async function runEncodedBatch(
   // Many calls can arrive in one turn of the event loop.
   if (context.time.isOver) await context.time.nextTurn();
   const run = patience.user.isUnlimited ? runInEngine(context, request) : undefined;
-  if (run === undefined) return await runDecoded(context, request, patience);
+  if (run === undefined) {
+    const batch = decodeBatch(request);
+    return 'operations' in batch ? await runDecoded(context, batch, patience) : batch;
+  }
   const { consumed, valueBytes, shards } = run;
   const outcomes = shards === undefined ? undefined : context.batches.promises();
   context.memory.countRead(valueBytes);
   try {
+    // The engine has decoded the rest, too. So it is valid and short.
     const rest =
       consumed === request.length
         ? undefined
-        : await runDecoded(context, request.subarray(consumed), patience, valueBytes);
+        : await runDecoded(
+            context,
+            BatchRequest.decode(request.subarray(consumed)),
+            patience,
+            valueBytes,
+          );
     if (rest !== undefined && !(rest instanceof Uint8Array)) {
       throw new Error(`the rest of a batch was refused: ${rest.message}`);
     }
@@ -51,16 +60,12 @@ export async function runEncodedBatch(
   }
 }
 
-/** Decodes a message of a client. Throws the error of grpc-js if it is malformed. */
-export function decodeMessage<Message>(decode: () => Message): Message {
+function decodeBatch(request: Uint8Array): BatchRequest | OperationError {
   try {
-    return decode();
-  } catch {
-    throw serviceError({
-      code: status.INTERNAL,
-      details: 'Error deserializing request',
-      metadata: new Metadata(),
-    });
+    return decodeRequest(request, BatchRequest.decode, batchNumbersMax);
+  } catch (error) {
+    if (error instanceof CallError) return error.error;
+    throw error;
   }
 }
 
@@ -83,11 +88,10 @@ function runInEngine(context: GrpcContext, request: Uint8Array): EncodedRun | un
 
 async function runDecoded(
   context: GrpcContext,
-  request: Uint8Array,
+  batch: BatchRequest,
   patience: Patience,
   answerBytes = 0,
 ): Promise<Uint8Array | OperationError> {
-  const batch = decodeMessage(() => BatchRequest.decode(request));
   const results = await runBatch(context, batch, patience, answerBytes);
   return Array.isArray(results) ? encodeAnswer(results) : results;
 }

@@ -220,9 +220,9 @@ function addServices(
     onUnrecorded,
     closing,
   };
-  server.addService(decodeLater(encodedKeyValueService), keyValueService(context, onFault));
+  server.addService(encodedKeyValueService, keyValueService(context, onFault));
   server.addService(decodeLater(ClusterService), clusterService(context, onFault));
-  server.addService(BackupService, backupService(context, onFault));
+  server.addService(decodeLater(BackupService), backupService(context, onFault));
   server.addService(decodeLater(HealthService), health.service);
   const reflection = reflectionService([...serviceNames, ...standardServices], time);
   server.addService(decodeLater(ServiceV1), reflection);

@@ -12,10 +12,12 @@ import { KeyValueService, type OperationResult } from '@r-db/proto/generated/rdb
 import type { RequestCase } from './accept-operation.ts';
 import { userOf } from './authorize.ts';
 import { runBatch } from './batch.ts';
+import { decodeRequest } from './bounded-reader.ts';
 import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
-import { decodeMessage, runEncodedBatch } from './encoded-batch.ts';
+import { runEncodedBatch } from './encoded-batch.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { parkMsMax } from './limits.ts';
+import { decodeLater, EncodedRequest } from './pace-calls.ts';
 import { runScan } from './scan-stream.ts';
 import { operationError, unimplemented } from './status.ts';
 import { decodeStreamRequest, encodeStreamAnswer } from './stream-messages.ts';
@@ -34,7 +36,7 @@ const defaultOptions = {
 
 /** The definition of the service. Batches and their answers are bytes, because the engine decodes and encodes them. */
 export const encodedKeyValueService = {
-  ...KeyValueService,
+  ...decodeLater(KeyValueService),
   batch: keepEncoded(KeyValueService.batch),
   stream: keepEncoded(KeyValueService.stream),
 };
@@ -42,7 +44,7 @@ export const encodedKeyValueService = {
 function keepEncoded<Method extends object>(method: Method) {
   return {
     ...method,
-    requestDeserialize: (bytes: Buffer): Uint8Array => bytes,
+    requestDeserialize: (bytes: Buffer) => new EncodedRequest(() => bytes),
     responseSerialize: ({ buffer, byteOffset, length }: Uint8Array): Buffer =>
       Buffer.from(buffer, byteOffset, length),
   };
@@ -109,7 +111,7 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
     while (!closing.aborted) {
       const next = await Promise.race([requests.next(), closed.promise]);
       if (next === undefined || next.done) break;
-      const { tag, batch, timeoutMs } = decodeMessage(() => decodeStreamRequest(next.value));
+      const { tag, batch, timeoutMs } = decodeRequest(next.value, decodeStreamRequest);
       const patience = {
         deadlineMs: clock.monotonicMs() + (timeoutMs ?? parkMsMax),
         cancelled: () => call.cancelled,

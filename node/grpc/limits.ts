@@ -2,6 +2,7 @@
  * Bounds of the gRPC services of a data thread. Their relations are checked when the module loads.
  */
 import { strict as assert } from 'node:assert';
+import { shardsMax } from '@r-db/proto/limits.ts';
 import { limits as replication } from '../replication/core/limits.ts';
 
 const MiB = 1024 * 1024;
@@ -11,6 +12,12 @@ const MiB = 1024 * 1024;
  * milliseconds.
  */
 export const batchOperationsMax = 4096;
+/** Tags, lengths and other short numbers in an encoded batch. An operation with all its fields has 19. */
+export const batchNumbersMax = 20 * batchOperationsMax;
+/** The same for other requests. A scan can name every shard, each with its own tag. */
+export const requestNumbersMax = 2 * shardsMax + 64;
+/** Length of a text in a request, such as the name of a node or a service. Answers and errors repeat it. */
+export const requestTextBytesMax = 4096;
 /** Operations that run before the next look at the clock. They take about 2 ms. */
 export const batchSliceOperations = 1024;
 /** The same for appends. Each copies its whole value, which takes about 0.1 ms for each MiB. */

@@ -2,16 +2,21 @@
  * Limits the time of all gRPC calls in one turn of the event loop. A client can begin many calls at
  * once, and Node.js reads them in the same turn.
  */
+
+import type { BinaryReader } from '@bufbuild/protobuf/wire';
 import {
   ServerInterceptingCall,
   type ServerInterceptor,
   type ServiceDefinition,
-  status,
+  type StatusObject,
 } from '@grpc/grpc-js';
 import type { ClientTime } from '../runtime/client-time.ts';
+import { decodeRequest } from './bounded-reader.ts';
+import { CallError } from './calls.ts';
+import { toStatus } from './status.ts';
 
 /** A request that is not decoded yet. Decoding a long one takes some milliseconds. */
-class EncodedRequest {
+export class EncodedRequest {
   readonly decode: () => unknown;
 
   constructor(decode: () => unknown) {
@@ -22,8 +27,10 @@ class EncodedRequest {
 /** Returns the same service, but `paceCall` decodes its requests. grpc-js would decode all at once. */
 export function decodeLater<Service extends ServiceDefinition>(service: Service): Service {
   const methods = Object.entries(service).map(([name, method]) => {
+    // The generated function passes its argument to `decode`, which accepts a reader, too.
+    const decode = method.requestDeserialize as (input: Buffer | BinaryReader) => unknown;
     const requestDeserialize = (bytes: Buffer): EncodedRequest =>
-      new EncodedRequest(() => method.requestDeserialize(bytes));
+      new EncodedRequest(() => decodeRequest(bytes, decode));
     return [name, { ...method, requestDeserialize }];
   });
   return Object.fromEntries(methods) as Service;
@@ -52,9 +59,10 @@ export function paceCall(
             let request: unknown;
             try {
               request = message.decode();
-            } catch {
-              // As grpc-js replies.
-              call.sendStatus({ code: status.INTERNAL, details: 'Error deserializing request' });
+            } catch (error) {
+              call.sendStatus(
+                error instanceof CallError ? toStatus(error.error) : (error as StatusObject),
+              );
               return;
             }
             receive(request);

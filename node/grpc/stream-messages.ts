@@ -1,5 +1,5 @@
 /** The messages of `KeyValue.Stream`. Their batches and answers stay encoded. */
-import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { type BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { StreamResponse } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 
@@ -14,8 +14,7 @@ export interface EncodedStreamRequest {
 }
 
 /** Throws if the bytes are no message. */
-export function decodeStreamRequest(bytes: Uint8Array): EncodedStreamRequest {
-  const reader = new BinaryReader(bytes);
+export function decodeStreamRequest(reader: BinaryReader): EncodedStreamRequest {
   let [batch, tag, timeoutMs]: [Uint8Array?, bigint?, number?] = [];
   while (reader.pos < reader.len) {
     const [field, type] = reader.tag();
