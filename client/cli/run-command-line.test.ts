@@ -376,6 +376,12 @@ describe('rdb', () => {
       expect(err).not.to.contain('npm start');
     });
 
+    it('examines the host of a URL, and prints no password', async () => {
+      const url = 'rdbs://default:secret@127.0.0.1:1';
+      const { err } = await rdb(['get', 'a', '--addresses', url, '--timeout-ms', '200']);
+      expect(err).to.contain('nothing listens on 127.0.0.1:1').and.not.to.contain('secret');
+    });
+
     it('reports the tried addresses, and how to start a cluster', async () => {
       const { code, err } = await rdb([
         'get',

@@ -1,5 +1,7 @@
 /** Runs one command line of `rdb`. Everything that belongs to the process is an argument. */
+
 import type { Readable } from 'node:stream';
+import { formatAddress } from '../addresses.ts';
 import { timeoutMsDefault } from '../limits.ts';
 import { chooseAccess, parseTarget } from '../login.ts';
 import { type Client, type ConnectOptions, connect } from '../rdb-client.ts';
@@ -127,10 +129,14 @@ async function connectOrDiagnose(
     if (!(error instanceof RdbError)) throw error;
     if (error.reason === 'INVALID') throw new UsageError(`--addresses: ${error.message}`);
     if (error.reason !== 'UNAVAILABLE') throw error;
+    // A URL can ask for TLS, and its password must not be printed.
+    const targets = addresses.flatMap((text) => parseTarget(text) ?? []);
+    const { tls } = chooseAccess(targets, options);
+    const tried = targets.map(({ address }) => formatAddress(address));
     const diagnoses = await Promise.all(
-      addresses.map((address) => diagnoseAddress(address, diagnosisTimeoutMs, options.tls)),
+      tried.map((address) => diagnoseAddress(address, diagnosisTimeoutMs, tls)),
     );
-    throw new NoNodeError(error, addresses, diagnoses);
+    throw new NoNodeError(error, tried, diagnoses);
   }
 }
 
