@@ -100,6 +100,29 @@ describe('rdb import of a live server', function () {
     await expectChanges();
   });
 
+  it('asks for the newest format of Valkey, and continues if the source is Redis', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: changes },
+      answer: ([name = '', option]) =>
+        option === 'version' ? '-ERR Unrecognized REPLCONF option: version\r\n' : answers[name],
+    });
+    await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    expect(source.received).to.include('REPLCONF version 9.1.0');
+    await expectChanges();
+  });
+
+  it('reports a connection that ends before, in or behind the file', async () => {
+    for (const breakCopyAfter of [0, 1_000, -1]) {
+      await using source = await FakeSource.start({
+        ...{ file, commands: [], breakCopyAfter },
+        answer: ([name = '']) => answers[name],
+      });
+      const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+      expect(ran.err).to.contain('ended during the copy');
+      expect(ran.code).to.equal(exitCodes.failed);
+    }
+  });
+
   it('shows its progress, and waits for an order in a file, as on Kubernetes', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'rdb-order-'));
     const order = join(folder, 'cut-over');

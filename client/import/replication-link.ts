@@ -9,8 +9,8 @@ import {
   RedisConnection,
   type ServerStream,
 } from '../redis/redis-connection.ts';
-import { ReplyParser } from '../redis/reply-parser.ts';
-import { ByteReader, FormatError } from './byte-reader.ts';
+import { ReplyError, ReplyParser } from '../redis/reply-parser.ts';
+import { ByteReader } from './byte-reader.ts';
 import { acknowledgeMs, reconnectMs, reconnectsMax } from './limits.ts';
 
 interface LinkOptions {
@@ -28,6 +28,8 @@ export interface ReplicatedCommand {
 /** An RDB file ends with a mark of this length if the server didn't know its length before. */
 const endMarkBytes = 40;
 const lineFeed = 10;
+/** Valkey sends the RDB format of this version. Without it, Valkey fails at the first hash field with an expiry. */
+const valkeyVersion = '9.1.0';
 
 export class ReplicationLink implements AsyncDisposable {
   readonly #address: RedisAddress;
@@ -73,7 +75,7 @@ export class ReplicationLink implements AsyncDisposable {
     const endMark = await readStart(reader);
     await read(reader);
     if (endMark !== undefined && !(await reader.read(endMarkBytes)).equals(endMark)) {
-      throw new FormatError('the end mark is wrong');
+      throw new RdbError('INVALID', 'the data of the source has a wrong end mark');
     }
     this.applied = this.#received;
     // Without this message, some servers keep the commands back.
@@ -84,13 +86,9 @@ export class ReplicationLink implements AsyncDisposable {
   async *commands(): AsyncGenerator<readonly ReplicatedCommand[]> {
     let failures = 0;
     for (;;) {
-      try {
-        for await (const commands of this.#receive()) {
-          failures = 0;
-          if (commands.length > 0) yield commands;
-        }
-      } catch (error) {
-        if (!isDisconnection(error)) throw error;
+      for await (const commands of this.#receive()) {
+        failures = 0;
+        if (commands.length > 0) yield commands;
       }
       this.#options.signal.throwIfAborted();
       if (this.#isClosed) return;
@@ -135,6 +133,10 @@ export class ReplicationLink implements AsyncDisposable {
     const connection = await RedisConnection.open(this.#address, this.#options);
     this.#connection = connection;
     await connection.call('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
+    await connection.call('REPLCONF', 'version', valkeyVersion).catch((error: unknown) => {
+      // Redis lacks this option.
+      if (!(error instanceof ReplyError)) throw error;
+    });
     const next = this.#received < 0 ? -1 : this.#received + 1;
     const stream = await connection.openStream('PSYNC', this.#history, next);
     const [kind, history, offset] = String(stream.reply).split(' ');
@@ -147,7 +149,21 @@ export class ReplicationLink implements AsyncDisposable {
     if (kind === 'FULLRESYNC') this.#received = Number(offset);
     this.#history = history ?? this.#history;
     this.#stream = stream;
-    this.#reader = new ByteReader(stream.data);
+    this.#reader = new ByteReader(this.#requireWholeCopy(stream.data, connection.name));
+  }
+
+  /** Only commands can continue on a new connection. An end during the copy is no damage of the data. */
+  async *#requireWholeCopy(data: ServerStream['data'], name: string): AsyncGenerator<Uint8Array> {
+    try {
+      yield* data;
+    } catch (error) {
+      if (!isDisconnection(error)) throw error;
+    }
+    if (this.applied !== undefined) return;
+    throw new RdbError(
+      'INVALID',
+      `the connection to ${name} ended during the copy. Look for the reason in its log, such as client-output-buffer-limit; import again, with --flush`,
+    );
   }
 }
 

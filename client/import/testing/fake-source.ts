@@ -21,6 +21,8 @@ export interface FakeSourceOptions {
   readonly answer: (words: readonly string[]) => string | undefined;
   /** Closes the first connection of the replica after so many bytes of commands. */
   readonly breakAfter?: number;
+  /** Closes the connection of the replica after so many bytes of the copy. */
+  readonly breakCopyAfter?: number;
   /** It behaves like a hosted service. */
   readonly refusesReplicas?: true;
   /** The server's certificate with its key. */
@@ -92,15 +94,20 @@ export class FakeSource implements AsyncDisposable {
   }
 
   #sendData(socket: Socket, next: number): void {
-    const { file, breakAfter } = this.#options;
+    const { file, breakAfter, breakCopyAfter } = this.#options;
     if (next >= 0) {
       socket.write(`+CONTINUE ${history}\r\n`);
       socket.write(this.#stream.subarray(next - 1 - firstOffset));
       return;
     }
     // Empty lines keep the connection open until the file is ready.
-    socket.write(`\n\n+FULLRESYNC ${history} ${firstOffset}\r\n\n$EOF:${endMark}\r\n`);
-    socket.write(Buffer.concat([file, Buffer.from(endMark)]));
+    socket.write(`\n\n+FULLRESYNC ${history} ${firstOffset}\r\n\n`);
+    const copy = Buffer.concat([Buffer.from(`$EOF:${endMark}\r\n`), file, Buffer.from(endMark)]);
+    socket.write(copy.subarray(0, breakCopyAfter));
+    if (breakCopyAfter !== undefined) {
+      socket.end();
+      return;
+    }
     socket.write(this.#stream.subarray(0, breakAfter));
     if (breakAfter !== undefined) socket.end();
   }
