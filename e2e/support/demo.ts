@@ -32,7 +32,7 @@ export function demoObject(): { spec: Record<string, unknown> } & Record<string,
   return { ...found, spec: { authentication: 'Disabled', ...found.spec } };
 }
 
-/** Creates a cluster and waits until it is Ready. Returns the seconds that this took. */
+/** Creates a cluster and waits until it is stable. Returns the seconds until it was Ready. */
 export async function makeCluster(
   namespace: string,
   name: string,
@@ -43,7 +43,24 @@ export async function makeCluster(
   const object = demoObject();
   await apply({ ...object, metadata: { name, namespace }, spec: { ...object.spec, ...spec } });
   await wait('condition=Ready', seconds, '-n', namespace, `rdb/${name}`);
-  return (performance.now() - begin) / 1000;
+  const readySeconds = (performance.now() - begin) / 1000;
+  await waitUntilStable({ namespace, name }, seconds);
+  return readySeconds;
+}
+
+/** Waits until the operator has carried out the newest spec. A cluster is already Ready while its last pod starts. */
+export async function waitUntilStable(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  seconds: number,
+): Promise<void> {
+  const cluster = ['-n', namespace, `rdb/${name}`];
+  // kubectl ignores a condition that describes an earlier spec, but not a JSON path.
+  await wait('condition=Ready', seconds, ...cluster);
+  await wait(
+    'jsonpath={.status.conditions[?(@.type=="Progressing")].reason}=Stable',
+    seconds,
+    ...cluster,
+  );
 }
 
 /** Returns the pods of a cluster's nodes in the order of their ordinals. */

@@ -14,6 +14,8 @@ const namespace = 'e2e-autoscaling';
 const scaledMs = 180_000;
 /** About 1 % of the memory of a node. */
 const keysAtOnce = 20;
+/** A fast machine would fill the nodes before the status changes. */
+const keysMax = 50 * keysAtOnce;
 const spec = {
   ...{ nodes: 2, shards: 12, replicationFactor: 2, minInSyncReplicas: 1 },
   resources: { requests: { cpu: '100m', memory: '256Mi' }, limits: { memory: '512Mi' } },
@@ -85,7 +87,7 @@ describe('autoscaling', function autoscaling() {
       let keys = 0;
       // The status follows the data after some seconds.
       await waitUntil('15 % of the memory is in use', scaledMs, async () => {
-        for (const end = keys + keysAtOnce; keys < end; keys++) {
+        for (const end = Math.min(keys + keysAtOnce, keysMax); keys < end; keys++) {
           await client.set(`key:${keys}`, value);
         }
         const text = await kubectl('get', 'rdb', '-n', namespace, 'automatic', ...memoryUsed);

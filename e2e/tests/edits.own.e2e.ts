@@ -58,11 +58,17 @@ describe('a spec that changes at random', function edits() {
   });
 });
 
+/** The kubelet reports a killed container as ready for another second. */
+let killedContainer: string | undefined;
+
 async function carryOut(edit: Edit): Promise<void> {
   if (edit.kind === 'patch') return await patchSpec(edit.spec);
   const [operator] = await operatorPods();
+  const container = operator?.status.containerStatuses?.[0];
   // After several kills in a row, the kubelet waits before it starts the next container.
-  if (operator?.status.containerStatuses?.[0]?.ready) signalPod(operator, 'SIGKILL');
+  if (!operator || !container?.ready || container.containerID === killedContainer) return;
+  killedContainer = container.containerID;
+  signalPod(operator, 'SIGKILL');
 }
 
 async function patchSpec(spec: object): Promise<void> {

@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
-import { demoObject, makeCluster, nodeHost, nodePods } from '../support/demo.ts';
+import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
 import {
   apply,
   type Condition,
@@ -15,7 +15,6 @@ import {
   getJson,
   kubectl,
   makeNamespace,
-  wait,
 } from '../support/kubectl.ts';
 import { requireOperator } from '../support/operator.ts';
 import { deleteVolumes, makeVolumes, persistence } from '../support/volumes.ts';
@@ -70,15 +69,7 @@ describe('a cluster with volumes', function volumes() {
     );
     return status.conditions.find((condition) => condition.type === type)?.reason;
   };
-  /** Waits until the operator has carried out the newest spec. */
-  const ready = async () => {
-    const { metadata } = await getJson<{ metadata: { generation: number } }>(
-      ...['rdb', name, '-n', namespace],
-    );
-    const observed = `jsonpath={.status.observedGeneration}=${metadata.generation}`;
-    await wait(observed, againMs / 1000, '-n', namespace, `rdb/${name}`);
-    await wait('condition=Ready', againMs / 1000, '-n', namespace, `rdb/${name}`);
-  };
+  const ready = () => waitUntilStable({ namespace, name }, againMs / 1000);
   const claims = async () =>
     (await getItems('pvc', '-n', namespace)).map(({ metadata }) => metadata.name).sort();
   const inSyncSets = async () =>

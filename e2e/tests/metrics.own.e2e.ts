@@ -78,6 +78,9 @@ describe('metrics', () => {
       return rates.length > 0;
     });
     await traffic.stop();
+    await waitUntil('every target has the two samples for a rate', scrapedMs, async () => {
+      return (await prometheus.query('min(sum_over_time(up[30s])) >= 2')).length > 0;
+    });
     const panels = dashboardRows.flatMap((row) => row.panels);
     for (const { title, queries } of panels) {
       for (const { expression } of queries) {

@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'mocha';
 import { openBullMQ, Runs, runJobs } from '../applications/bullmq/tested-queues.ts';
 import { hosts } from '../cluster/layout.ts';
 import { waitUntil } from '../cluster/run-command.ts';
-import { makeCluster, nodePods } from '../support/demo.ts';
+import { makeCluster, nodeHost, nodePods } from '../support/demo.ts';
 import { deleteNamespace, getJson, kubectl, makeNamespace, wait } from '../support/kubectl.ts';
 import { requireOperator } from '../support/operator.ts';
 import { PolicyEngine } from '../support/policy-engine.ts';
@@ -47,9 +47,14 @@ describe('clients outside of Kubernetes', function () {
   async function namedAddresses(count: number): Promise<readonly string[]> {
     let named: readonly string[] = [];
     const port = Number((await address()).split(':').at(-1));
+    // A Kubernetes node leads to a random pod, so it can miss one that has the old addresses.
+    const entrances = [
+      ...[0, 1, 2].map((ordinal) => ({ host: nodeHost(namespace, name, ordinal), port: 6381 })),
+      ...[...hosts, ...hosts].map((host) => ({ host: host.address, port })),
+    ];
     await waitUntil(`clients get ${count} addresses`, reloadedMs, async () => {
-      for (const host of [...hosts, ...hosts]) {
-        const client = new Redis({ host: host.address, port, retryStrategy: null });
+      for (const entrance of entrances) {
+        const client = new Redis({ ...entrance, retryStrategy: null });
         client.on('error', () => undefined);
         try {
           const slots = await client.cluster('SLOTS');
@@ -57,11 +62,11 @@ describe('clients outside of Kubernetes', function () {
             ...new Set(slots.map(([, , leader]) => leader?.slice(0, 2).join(':') ?? '')),
           ].sort();
         } catch (error) {
-          return `${host.name}: ${(error as Error).message}`;
+          return `${entrance.host}: ${(error as Error).message}`;
         } finally {
           client.disconnect();
         }
-        if (named.length !== count) return `${host.name}: ${named.join(' ')}`;
+        if (named.length !== count) return `${entrance.host}: ${named.join(' ')}`;
       }
       return true;
     });

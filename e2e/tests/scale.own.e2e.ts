@@ -3,10 +3,10 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { msBetween, type Operation } from '../history/operation.ts';
-import { nodePods } from '../support/demo.ts';
+import { nodePods, waitUntilStable } from '../support/demo.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
-import { kubectl, wait } from '../support/kubectl.ts';
+import { kubectl } from '../support/kubectl.ts';
 import { nodeOf } from '../support/shards.ts';
 
 const namespace = 'e2e-histories';
@@ -86,7 +86,7 @@ function durationMs({ startNs, endNs }: Operation): number {
 async function scale({ name }: FaultCluster, nodes: number): Promise<void> {
   const startMs = performance.now();
   await kubectl('scale', `rdb/${name}`, '-n', namespace, `--replicas=${nodes}`);
-  await wait('condition=Progressing=false', changeSeconds, '-n', namespace, `rdb/${name}`);
+  await waitUntilStable({ namespace, name }, changeSeconds);
   await waitUntil(`${nodes} pods`, changeSeconds * 1000, async () => {
     return (await nodePods(namespace, name)).length === nodes;
   });

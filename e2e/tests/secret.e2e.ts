@@ -96,8 +96,10 @@ describe('the Secret of a cluster', function () {
       before.map(starts),
     );
     // A node that starts now has only the new key.
-    await kubectl('delete', 'pod', `${demo.name}-0`, ...inDemo);
-    await wait('condition=InSync=false', 30, ...inDemo, `rdb/${demo.name}`);
+    await Promise.all([
+      wait('condition=InSync=false', 30, ...inDemo, `rdb/${demo.name}`),
+      kubectl('delete', 'pod', `${demo.name}-0`, ...inDemo),
+    ]);
     await wait('condition=InSync', 120, ...inDemo, `rdb/${demo.name}`);
   });
 
@@ -107,8 +109,10 @@ describe('the Secret of a cluster', function () {
       return (await tryKubectl(['get', 'secret', name, ...inDemo])).code === 0;
     });
     expect(await read()).to.deep.equal(data);
-    const events = await kubectl('events', ...inDemo, '--for', `rdb/${demo.name}`);
-    expect(events).to.match(/Warning +SecretRecreated/);
+    await waitUntil('an Event reports it', recreatedMs, async () => {
+      const events = await kubectl('events', ...inDemo, '--for', `rdb/${demo.name}`);
+      return /Warning +SecretRecreated/.test(events) || events;
+    });
   });
 });
 

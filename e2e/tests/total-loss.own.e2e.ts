@@ -10,7 +10,7 @@ import { nowNs, type Operation } from '../history/operation.ts';
 import { nodePods } from '../support/demo.ts';
 import { requireThree } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario, waitUntilInSync } from '../support/fault-scenario.ts';
-import { kubectl } from '../support/kubectl.ts';
+import { getItems, kubectl } from '../support/kubectl.ts';
 import { signalPod } from '../support/pods.ts';
 import type { Shard } from '../support/shards.ts';
 
@@ -77,6 +77,7 @@ describe('all nodes die at once', function totalLoss() {
 
   it('Reset: the next generation starts empty, and the operator reports it', async () => {
     await patch('Reset');
+    let killedMs = Number.POSITIVE_INFINITY;
     const findings = await FaultScenario.play(
       'SIGKILL of all nodes, totalLoss: Reset',
       three,
@@ -84,6 +85,8 @@ describe('all nodes die at once', function totalLoss() {
         await sleep(2_000); // The nodes read their configuration again.
         const old = await scenario.shards();
         const killedNs = nowNs();
+        // Timestamps of Kubernetes have whole seconds.
+        killedMs = Math.floor(Date.now() / 1000) * 1000;
         await killAll();
         await untilRestarted(scenario, old);
         scenario.endHistory(killedNs);
@@ -92,11 +95,14 @@ describe('all nodes die at once', function totalLoss() {
       { finalReads: false },
     );
     expect(findings.history.length).to.be.above(0);
-    await waitUntil('an Event reports the loss', againMs, async () =>
-      /Warning +ShardsReset/.test(
-        await kubectl('events', '-n', three.namespace, '--for', `rdb/${three.name}`),
-      ),
-    );
+    // The earlier test has caused such an Event, too.
+    await waitUntil('a new Event reports the loss', againMs, async () => {
+      const selector = `type=Warning,reason=ShardsReset,involvedObject.name=${three.name}`;
+      const events = await getItems('events', '-n', three.namespace, '--field-selector', selector);
+      return events.some(
+        ({ metadata }) => Date.parse(metadata.creationTimestamp ?? '') >= killedMs,
+      );
+    });
     await patch('Hold');
   });
 });
