@@ -7,6 +7,11 @@ export interface EvictionFunctions {
   /** Sets how much memory the fullest follower of a shard lacks. Its leader then evicts keys. */
   setFollowerMissing(shard: number, bytes: number): void;
   /**
+   * Limits the evictions for followers to unimportant keys. The closer their missing memory is to `rangeBytes`,
+   * the more keys count as unimportant. 0: any key can be evicted.
+   */
+  setEarlyEviction(rangeBytes: number): void;
+  /**
    * Returns how many bytes this thread should evict now. Also wakes writes that wait for memory. Each
    * thread should call this regularly if keys are evicted.
    */

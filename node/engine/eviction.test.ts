@@ -108,6 +108,33 @@ describe('eviction', function () {
     expect((used + written) / evicted, `${used} used and ${written} new keys`).to.be.below(0.02);
   });
 
+  for (const policy of ['EvictLRU', 'EvictLFU', 'EvictTTL'] as const) {
+    it(`takes the more keys for a follower the less memory it has, with ${policy}`, () => {
+      const cache = new EvictingEngine(policy);
+      const { engine } = cache.harness;
+      const keysOf = (kind: string) => Array.from({ length: 200 }, (_, key) => `${kind}${key}`);
+      for (const key of keysOf('cold')) cache.run('SET', key, 'v', 'EX', '600');
+      cache.nowMs += 100_000;
+      for (const key of keysOf('hot')) {
+        cache.run('SET', key, 'v', 'EX', '86400');
+        cache.run('GET', key);
+      }
+      const countEvicted = (missingBytes: number): number => {
+        for (let check = 0n; check < 500n; check++) {
+          for (const shard of engine.shardNumbers()) engine.setFollowerMissing(shard, missingBytes);
+          engine.evict(engine.bytesToEvict(), check << 8n, cache.nowMs, 1);
+        }
+        return engine.evictedKeys();
+      };
+      engine.setEarlyEviction(spareBytes);
+      expect(countEvicted(0.1 * spareBytes)).to.equal(0);
+      expect(countEvicted(0.7 * spareBytes)).to.equal(200);
+      expect(keysOf('hot').every((key) => cache.has(key))).to.equal(true);
+      engine.setEarlyEviction(0);
+      expect(countEvicted(0.1 * spareBytes)).to.equal(400);
+    });
+  }
+
   it('evicts large hashes with all their pages', () => {
     const engine = new EvictingEngine('EvictLRU');
     const fields = Array.from({ length: 40 }, (_, index) => [`f${index}`, 'v'.repeat(300)]).flat();

@@ -139,6 +139,7 @@ export interface EngineExports {
   packedStoredBytes(): number;
   setEvictionPolicy(policy: number, spareBytes: number): void;
   setFollowerMissing(shard: number, bytes: number): void;
+  setEarlyEviction(rangeBytes: number): void;
   bytesToEvict(): number;
   evict(thread: number, bytes: number, random: bigint, nowMs: number, monotonicMs: number): number;
   evictedKeys(): number;

@@ -374,6 +374,10 @@ export class WasmEngine implements Engine {
     this.#exports.setEvictionPolicy(evictionPolicies.indexOf(policy), spareBytes);
   }
 
+  setEarlyEviction(rangeBytes: number): void {
+    this.#exports.setEarlyEviction(rangeBytes);
+  }
+
   setFollowerMissing(shard: number, bytes: number): void {
     this.#exports.setFollowerMissing(shard, bytes);
   }

@@ -12,17 +12,19 @@ import type { RawClient } from './testing/raw-client.ts';
 const ok = '+OK\r\n';
 const budgetBytes = 24 * 2 ** 20;
 
-/** Runs a test against a server that evicts keys, as a data thread does. */
+/** Runs a test against a server that evicts keys, as a data thread does. Keys seem `aheadMs` older to it. */
 async function withCache(
   policy: EvictionPolicy,
   test: (client: RawClient, engine: Engine, evictor: Evictor) => Promise<void>,
   followerFreeBytes = (_: Engine): number => Number.POSITIVE_INFINITY,
+  aheadMs = 0,
 ): Promise<void> {
   await withClient(
     async (client, { engine, services }) => {
       const { batches, clock } = services;
       const evictor = new Evictor({
-        ...{ engine, batches, clock, policy },
+        ...{ engine, batches, policy },
+        clock: { ...clock, nowMs: () => clock.nowMs() + aheadMs },
         followerFreeBytes: () => followerFreeBytes(engine),
       });
       const sweeper = new Sweeper({ engine, batches, clock, thread: 0, threads: 1 });
@@ -43,9 +45,12 @@ async function pipeline(
   name: string,
   keys: number,
   bytes: number,
+  options: readonly string[] = [],
 ): Promise<string> {
   const value = 'v'.repeat(bytes);
-  for (let key = 0; key < keys; key++) client.send(frame('SET', `${name}:${key}`, value));
+  for (let key = 0; key < keys; key++) {
+    client.send(frame('SET', `${name}:${key}`, value, ...options));
+  }
   return await client.read(keys * ok.length);
 }
 
@@ -70,14 +75,28 @@ describe('evictor', function () {
     const nearlyFull = (engine: Engine): number =>
       1.25 * spareBytesOf(engine.memoryStatistics().budget);
 
+    // Early eviction takes no key with such an expiry.
+    const farExpiry = ['EX', '4000000'];
+
     it('evicts for a follower before that node evicts the keys that it leads', () =>
+      withCache(
+        'EvictTTL',
+        async (client, engine) => {
+          await pipeline(client, 'key', 100, 10_000, farExpiry);
+          while (engine.evictedKeys() === 0) await nextTurn();
+        },
+        nearlyFull,
+      ));
+
+    it('evicts idle keys before other leaders must evict their share', () =>
       withCache(
         'EvictLRU',
         async (client, engine) => {
           await pipeline(client, 'key', 100, 10_000);
           while (engine.evictedKeys() === 0) await nextTurn();
         },
-        nearlyFull,
+        (engine) => 1.75 * spareBytesOf(engine.memoryStatistics().budget),
+        3_600_000,
       ));
 
     it('evicts for its own copy as early as for a follower', () =>
@@ -86,9 +105,9 @@ describe('evictor', function () {
         async (client, engine, evictor) => {
           const usedMax = engine.memoryStatistics().budget - nearlyFull(engine);
           for (let part = 0; engine.memoryStatistics().used < usedMax; part++) {
-            await pipeline(client, `part${part}`, 20, 10_000);
+            await pipeline(client, `part${part}`, 20, 10_000, farExpiry);
           }
-          evictor.setPolicy('EvictLRU');
+          evictor.setPolicy('EvictTTL');
           while (engine.evictedKeys() === 0) await nextTurn();
         },
         () => budgetBytes,

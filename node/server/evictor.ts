@@ -107,16 +107,28 @@ export class Evictor {
     const weight =
       checks * Math.min(1, (this.#budgetBytes - ownBytes) / (this.#budgetBytes - wantedBytes));
     const sums = this.#missingSums;
+    const rangeBytes = Math.min(processLimits.earlyEvictionBytes, this.#spareBytes / 2);
+    const early = new Map<number, number>();
     for (const shard of ledShards(engine)) {
       const followerBytes = followerFreeBytes(shard) ?? Number.POSITIVE_INFINITY;
       const missing = wantedBytes - Math.min(followerBytes, ownBytes);
-      if (missing <= 0 || !Number.isFinite(followerBytes)) continue;
-      sums.set(shard, (sums.get(shard) ?? 0) + weight * missing);
+      if (!Number.isFinite(followerBytes)) continue;
+      if (missing > -rangeBytes) early.set(shard, missing + rangeBytes);
+      if (missing > 0) sums.set(shard, (sums.get(shard) ?? 0) + weight * missing);
     }
-    if (Math.max(...sums.values()) < this.#spareBytes * processLimits.evictionStepSpares) return;
-    for (const [shard, missing] of sums) engine.setFollowerMissing(shard, missing);
-    this.#fullShards = [...sums.keys()];
-    sums.clear();
+    if (Math.max(...sums.values()) >= this.#spareBytes * processLimits.evictionStepSpares) {
+      this.#reportMissing(sums, 0);
+      sums.clear();
+    } else if (early.size > 0) {
+      this.#reportMissing(early, rangeBytes);
+    }
+  }
+
+  #reportMissing(bytesOfShards: ReadonlyMap<number, number>, earlyRangeBytes: number): void {
+    const { engine } = this.#options;
+    engine.setEarlyEviction(earlyRangeBytes);
+    for (const [shard, bytes] of bytesOfShards) engine.setFollowerMissing(shard, bytes);
+    this.#fullShards = [...bytesOfShards.keys()];
   }
 
   /** Whether writes could use the rest of the memory before a check after `sweepMs`. */

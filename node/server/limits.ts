@@ -49,6 +49,8 @@ export const processLimits = {
   evictionSharedSpares: 3 / 2,
   /** They evict when this part of it was missing. Less: the smallest step of the engine outweighs their shares. */
   evictionStepSpares: 1 / 8,
+  /** So much earlier, they begin to evict unimportant keys. Less: a few long values skip this range. More: it stays unused. */
+  earlyEvictionBytes: 8 * mebibyte,
   /** A thread that has not moved for this time makes the process unhealthy. */
   livenessMs: 30_000,
   /**

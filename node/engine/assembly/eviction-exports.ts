@@ -6,6 +6,7 @@ import { bytesToEvict, evictsKeys, reusableBytes, setEvictionPolicy, setFollower
 import { setTime } from './resp/execute';
 
 export { bytesToEvict, evictsKeys, reusableBytes, setEvictionPolicy, setFollowerMissing };
+export { setEarlyEviction } from './eviction/early-eviction';
 
 /** `random`: a random number, which selects the sample. */
 export function evict(id: u32, bytes: f64, random: u64, nowMs: f64, monotonicMs: f64): f64 {

@@ -22,7 +22,7 @@ const COUNTS_USES: u32 = u32.MAX_VALUE;
 const DECAY_BITS: i64 = 16;
 const DECAY_MASK: u32 = 0xffff;
 /** New keys need some uses before they can be compared with others. */
-const FIRST_USES: u32 = 5;
+export const FIRST_USES: u32 = 5;
 /** How much each step of the counter lowers the probability of the next one. */
 const USES_FACTOR: u32 = 10;
 

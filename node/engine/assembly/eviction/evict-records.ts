@@ -14,6 +14,7 @@ import { enterSection, leaveSection } from '../twin/sections';
 import { tableOf } from '../twin/table-directory';
 import { hiddenSide, shouldPublish } from '../twin/twin';
 import { Candidate, candidateAt, findCandidates } from './candidates';
+import { scoreMinOf } from './early-eviction';
 import { isEvictable } from './memory-need';
 
 /** Keys that take as long as the garbage that a slice removes. */
@@ -64,10 +65,15 @@ function removeGarbage(thread: Thread): f64 {
   return <f64>bytes;
 }
 
-/** Returns the bytes of the removed record. 0: it was changed, or its shard can't be written now. */
+/** Returns the bytes of the removed record. 0: it is too important or was changed, or its shard can't be written now. */
 function evictRecord(thread: Thread, candidate: Candidate): u32 {
   const cell = cellAt(candidate.cell);
   const shard = shardOfCell(cell);
+  if (candidate.score < scoreMinOf(shard)) {
+    // Further samples would find few such keys, so they leave out this shard until the next check.
+    shard.followerMissing = 0;
+    return 0;
+  }
   if (!canWrite(thread, shard)) return 0;
   const record = candidate.record;
   // An earlier sample, or a write that isn't committed yet, can have removed it from this side.

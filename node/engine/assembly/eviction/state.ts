@@ -15,6 +15,8 @@ export class Eviction {
   stuck: u32;
   /** The most units that a refused write needed. */
   refusedUnits: u32;
+  /** The length of the scale of early eviction, in units. 0: any key can be evicted. */
+  earlyUnits: u32;
 }
 
 // @ts-ignore: decorator
