@@ -125,6 +125,8 @@ export const sharedReadRatioMax = 4;
 export const strangerSweepMs = 50;
 /** Bytes of a message without content in a stream. Many empty messages must also count. */
 export const messageObjectsBytes = 256;
+/** The same if it is compressed. grpc-js unpacks all messages of a frame at once, each with its own buffers of zlib. */
+export const compressedMessageBytes = 32 * 1024;
 /** The largest factor by which gzip data can grow when it is decompressed. */
 export const gzipRatioMax = 1032;
 /**

@@ -2,7 +2,7 @@
  * Parses the frames of gRPC requests in a stream of bytes, and estimates the memory of each
  * request. A frame has one byte of flags, four bytes of length, and the message.
  */
-import { gzipRatioMax, messageObjectsBytes } from './limits.ts';
+import { compressedMessageBytes, gzipRatioMax, messageObjectsBytes } from './limits.ts';
 
 export class RequestMemory {
   readonly #messageBytesMax: number;
@@ -51,7 +51,7 @@ export class RequestMemory {
         this.#header = 0;
         this.#missing = this.#length;
         this.#weights.push(0);
-        weight += this.#weigh(messageObjectsBytes);
+        weight += this.#weigh(this.#compressed ? compressedMessageBytes : messageObjectsBytes);
       }
     }
     return weight;

@@ -73,31 +73,35 @@ describe('hostile gRPC calls', () => {
     expect(chunk.buffer.byteLength).to.equal(1);
   });
 
-  it('are not unpacked if there is no room for the result', async () => {
-    const engine = new MemoryEngine({ shards: 1 }).asEngine();
-    await using harness = await startGrpcHarness(engine, { callBytesMax: 4 * callBytes });
-    const session = connectHttp2(`http://${harness.address}`, {
-      settings: { initialWindowSize: 0 },
+  const packed = gzipSync(Buffer.alloc(100_000));
+  for (const [what, message] of Object.entries({
+    'the result': Buffer.concat([Buffer.of(1, 0, 0, 0, packed.length), packed]),
+    'the buffers of empty messages': Buffer.alloc(50, Buffer.of(1, 0, 0, 0, 0)),
+  })) {
+    it(`are not unpacked if there is no room for ${what}`, async () => {
+      const engine = new MemoryEngine({ shards: 1 }).asEngine();
+      await using harness = await startGrpcHarness(engine, { callBytesMax: 4 * callBytes });
+      const session = connectHttp2(`http://${harness.address}`, {
+        settings: { initialWindowSize: 0 },
+      });
+      let unpacked = 0;
+      const hook = createHook({
+        init: (_, type) => {
+          unpacked += Number(type === 'ZLIB');
+        },
+      });
+      hook.enable();
+      const call = session.request({ ...headersOf(reflection), 'grpc-encoding': 'gzip' });
+      // The first answer can't be sent, so a refusal doesn't end the call.
+      call.write(Buffer.alloc(5));
+      await once(call, 'response');
+      await new Promise((resolve) => call.write(message, resolve));
+      await new Promise((resolve) => session.ping(resolve));
+      hook.disable();
+      session.destroy();
+      expect(unpacked).to.equal(0);
     });
-    let unpacked = 0;
-    const hook = createHook({
-      init: (_, type) => {
-        unpacked += Number(type === 'ZLIB');
-      },
-    });
-    const packed = gzipSync(Buffer.alloc(100_000));
-    hook.enable();
-    const call = session.request({ ...headersOf(reflection), 'grpc-encoding': 'gzip' });
-    // The first answer can't be sent, so a refusal doesn't end the call.
-    call.write(Buffer.alloc(5));
-    await once(call, 'response');
-    const message = Buffer.concat([Buffer.of(1, 0, 0, 0, packed.length), packed]);
-    await new Promise((resolve) => call.write(message, resolve));
-    await new Promise((resolve) => session.ping(resolve));
-    hook.disable();
-    session.destroy();
-    expect(unpacked).to.equal(0);
-  });
+  }
 
   it('keep no metadata that the node does not use', async () => {
     await using harness = await startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine());
