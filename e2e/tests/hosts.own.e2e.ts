@@ -2,8 +2,15 @@
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
-import { makeCluster, nodeHost, nodePods } from '../support/demo.ts';
-import { deleteNamespace, getItems, kubectl, makeNamespace, wait } from '../support/kubectl.ts';
+import { makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
+import {
+  deleteNamespace,
+  getItems,
+  kubectl,
+  makeNamespace,
+  tryKubectl,
+  wait,
+} from '../support/kubectl.ts';
 import { requireOperator } from '../support/operator.ts';
 import { Traffic } from '../support/traffic.ts';
 
@@ -41,6 +48,37 @@ describe('hosts and restarts with one copy of each shard', function hosts() {
       return now.length === 3 && now.every((uid) => !before.includes(uid));
     });
     await wait('condition=Ready', withinMs / 1000, '-n', namespace, `rdb/${name}`);
+  });
+
+  it('an empty pod on a cordoned host does not allow the eviction of others', async () => {
+    const mayEvict = async (pod: string): Promise<boolean> => {
+      const path = `/api/v1/namespaces/${namespace}/pods/${pod}/eviction?dryRun=All`;
+      const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: pod } };
+      const { code, stderr } = await tryKubectl(
+        ['create', '--raw', path, '-f', '-'],
+        JSON.stringify(eviction),
+      );
+      if (code !== 0) expect(stderr).to.contain('disruption budget');
+      return code === 0;
+    };
+    await waitUntilStable({ namespace, name }, withinMs / 1000);
+    const all = await pods();
+    const host = all[0]?.spec.nodeName ?? '';
+    await kubectl('cordon', host);
+    try {
+      await waitUntil('the data has left the host', withinMs, () => mayEvict(`${name}-0`));
+      for (const { metadata } of all.filter(({ spec }) => spec.nodeName !== host)) {
+        expect(await mayEvict(metadata.name), metadata.name).to.equal(false);
+      }
+    } finally {
+      await kubectl('uncordon', host);
+    }
+    await waitUntil(
+      'the pod is protected again',
+      withinMs,
+      async () => !(await mayEvict(`${name}-0`)),
+    );
+    await waitUntilStable({ namespace, name }, withinMs / 1000);
   });
 
   it('kubectl drain waits until the data has moved', async () => {

@@ -82,7 +82,6 @@ async function ensureConfig(context: Context, secret: PeerSecret | undefined): P
 async function ensureOthers(context: Context, view: View): Promise<void> {
   const { cluster, observed, findings } = context;
   const isClosed = findings.awaitsRestore === true;
-  const { maxUnavailable } = planEvictions(context);
   const ordinals = observed.nodes.map(({ ordinal }) => ordinal);
   // Nodes must have access to the Lease of a new shard as soon as it is planned.
   const shards = Math.min(observed.shardCount + 1, shardsMax);
@@ -95,7 +94,7 @@ async function ensureOthers(context: Context, view: View): Promise<void> {
       resourceTypes.Service,
       buildClientService(cluster, { hasEarlierNodes: isSeedNeeded(observed), isClosed }),
     ],
-    [resourceTypes.PodDisruptionBudget, buildDisruptionBudget(cluster, maxUnavailable)],
+    [resourceTypes.PodDisruptionBudget, buildDisruptionBudget(cluster, planEvictions(context))],
   ];
   for (const [resource, object] of wanted) {
     await applyObject(context, resource, object, await view.get(resource, keyOf(object)));

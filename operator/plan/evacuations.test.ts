@@ -1,3 +1,4 @@
+import type { V1PodDisruptionBudgetSpec } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
@@ -90,20 +91,41 @@ describe('nodes whose data must leave', () => {
     expect(leaders()).to.include('demo-1');
   });
 
+  /** Returns the pods of which Kubernetes would evict one, while all are ready. */
+  function evictablePods(): readonly string[] {
+    const budget = world.get(resourceTypes.PodDisruptionBudget, 'demo');
+    const { maxUnavailable, selector } = budget.spec as V1PodDisruptionBudgetSpec;
+    if (maxUnavailable === 0) return selector?.matchExpressions?.[0]?.values ?? [];
+    return world.list(resourceTypes.Pod).map(({ metadata }) => metadata.name);
+  }
+
   it('with one copy, a pod can be evicted when its data has left the cordoned host', async () => {
     world.create();
     await world.settle();
-    const most = () =>
-      world.get(resourceTypes.PodDisruptionBudget, 'demo').spec?.['maxUnavailable'];
-    expect(most()).to.equal(0);
+    expect(evictablePods()).to.deep.equal([]);
     world.kubernetes.cordonedHosts.add('host-1');
     await world.reconcile();
     expect(world.reasonOf('Evictable')).to.equal('MovingData');
-    expect(most()).to.equal(0);
+    expect(evictablePods()).to.deep.equal([]);
     await world.settle();
     expect(holders().flat()).not.to.include('demo-1');
-    expect(most()).to.equal(1);
+    expect(evictablePods()).to.deep.equal(['demo-1']);
     expect(world.reasonOf('Evictable')).to.equal('OneAtATime');
+  });
+
+  it('with one copy, an empty pod does not allow the eviction of one with data', async () => {
+    world.create({ shards: 12 });
+    await world.settle();
+    world.kubernetes.cordonedHosts.add('host-0');
+    await world.settle();
+    world.kubernetes.cordonedHosts.add('host-1');
+    await world.reconcile();
+    expect(evictablePods()).to.deep.equal(['demo-0']);
+    await world.settle();
+    expect(evictablePods()).to.deep.equal(['demo-0', 'demo-1']);
+    world.kubernetes.cordonedHosts.clear();
+    await world.reconcile();
+    expect(evictablePods()).to.deep.equal([]);
   });
 
   it('a node that has no memory for its shards gives some of them to others', async () => {

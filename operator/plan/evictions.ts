@@ -29,6 +29,8 @@ export interface Evictions {
   readonly shards: readonly number[];
   /** Nodes on cordoned hosts whose data must move first. */
   readonly moving?: readonly string[];
+  /** Nodes whose pods the budget leaves out, because their data has moved. */
+  readonly exempt?: readonly string[];
 }
 
 export function planEvictions(context: Context): Evictions {
@@ -42,18 +44,14 @@ export function planEvictions(context: Context): Evictions {
     : planEvictionsOfCopies(observed, resolved);
 }
 
+/** The budget stays closed, because any pod could use an allowed eviction, also one with data. */
 function planEvictionsOfOnlyCopies(context: Context): Evictions {
-  const { observed } = context;
-  const away = podNodes(observed).filter(({ pod }) => !isReady(pod)).length;
   const draining = nodesOnCordonedHosts(context).filter(({ pod }) => isReady(pod));
-  const moving = draining.filter(({ name }) => holdsOnlyCopy(observed, name));
-  const isOneEmpty = moving.length < draining.length;
-  return {
-    maxUnavailable: away + (isOneEmpty ? 1 : 0),
-    blockers: [],
-    shards: [],
-    moving: isOneEmpty ? [] : moving.map(({ name }) => name),
-  };
+  const { moving = [], exempt = [] } = Object.groupBy(
+    draining.map(({ name }) => name),
+    (name) => (holdsOnlyCopy(context.observed, name) ? 'moving' : 'exempt'),
+  );
+  return { maxUnavailable: 0, blockers: [], shards: [], moving, exempt };
 }
 
 /** The nodes that have a pod, or should have one. */

@@ -4,15 +4,26 @@ import { objectNames, podSelector } from '../object-names.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import { buildOwnedObject } from './owned-object.ts';
 
-/** plan/evictions.ts computes `maxUnavailable`. Pods that are not ready can always be evicted. */
+/** plan/evictions.ts computes `maxUnavailable` and the exempt pods. Pods that are not ready can always be evicted. */
 export function buildDisruptionBudget(
   cluster: RDbCluster,
-  maxUnavailable: number,
+  {
+    maxUnavailable,
+    exempt = [],
+  }: { readonly maxUnavailable: number; readonly exempt?: readonly string[] },
 ): KubernetesObject {
+  const others = {
+    key: 'statefulset.kubernetes.io/pod-name',
+    operator: 'NotIn',
+    values: [...exempt],
+  };
   const spec = {
     maxUnavailable,
     unhealthyPodEvictionPolicy: 'AlwaysAllow',
-    selector: { matchLabels: podSelector(cluster.metadata.name) },
+    selector: {
+      matchLabels: podSelector(cluster.metadata.name),
+      ...(exempt.length > 0 && { matchExpressions: [others] }),
+    },
   } satisfies V1PodDisruptionBudgetSpec;
   return buildOwnedObject(cluster, {
     apiVersion: 'policy/v1',
