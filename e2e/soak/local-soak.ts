@@ -121,7 +121,7 @@ class SoakedProcesses implements SoakedCluster<FaultKind> {
       shards: this.#leases().map(({ generation, lastFailover }) => {
         return { generation, lastFailover: JSON.stringify(lastFailover) };
       }),
-      metrics: this.#addressesOf('metrics'),
+      respAddresses: this.#addressesOf('resp'),
     };
   }
 

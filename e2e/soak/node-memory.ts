@@ -1,5 +1,8 @@
 /** Reads the memory of a node, as the kernel and the node itself report it. */
 import { readFileSync } from 'node:fs';
+import { limits as replicationLimits } from '@r-db/node/replication/limits.ts';
+import { ConnectionLost, RecordedConnection } from '../history/recorded-connection.ts';
+import { soakLimits } from './limits.ts';
 
 /**
  * Returns the largest resident memory that a process has had, in bytes. Returns `undefined` if the
@@ -15,14 +18,31 @@ export function peakResidentBytes(pid: number): number | undefined {
 }
 
 /**
- * Returns the used share of the budget from the text of `/metrics`, or `undefined` if it is
- * missing.
+ * Returns the used share of the memory that writes can fill, or `undefined` if the node does not
+ * answer in time. It asks the Redis port, because `/metrics` can be a second old. Clients fill a
+ * node in less time.
  */
-export function usedShare(metrics: string): number | undefined {
-  const kind = (name: string): number | undefined => {
-    const found = new RegExp(`^rdb_memory_bytes\\{kind="${name}"\\} (\\S+)$`, 'm').exec(metrics);
-    return found === null ? undefined : Number(found[1]);
-  };
-  const [used, writable] = [kind('used'), kind('writable')];
-  return used === undefined || writable === undefined ? undefined : used / writable;
+export async function readUsedShare(address: string): Promise<number | undefined> {
+  const info = await readMemoryInfo(address);
+  const [used, budget] = ['used_memory', 'maxmemory'].map((name) => {
+    return new RegExp(`^${name}:(\\d+)`, 'm').exec(info ?? '')?.[1];
+  });
+  if (used === undefined || budget === undefined) return undefined;
+  return Number(used) / (Number(budget) - replicationLimits.followerFreeBytesMin);
+}
+
+async function readMemoryInfo(address: string): Promise<string | undefined> {
+  const timeoutMs = soakLimits.observeMs * 2;
+  let connection: RecordedConnection | undefined;
+  try {
+    connection = await RecordedConnection.open(address, { timeoutMs });
+    using _deadline = setTimeout(() => connection?.close(), timeoutMs);
+    const reply = await connection.command(['INFO', 'memory']);
+    return reply.kind === 'text' ? reply.text : undefined;
+  } catch (error) {
+    if (error instanceof ConnectionLost) return undefined;
+    throw error;
+  } finally {
+    connection?.close();
+  }
 }

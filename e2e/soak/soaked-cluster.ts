@@ -23,8 +23,8 @@ export interface Observation {
   readonly processes: readonly ObservedProcess[];
   /** By the number of the shard. */
   readonly shards: readonly ObservedShard[];
-  /** Addresses (`host:port`) of the metrics of all nodes. */
-  readonly metrics: readonly string[];
+  /** Addresses (`host:port`) of the Redis ports of all nodes. */
+  readonly respAddresses: readonly string[];
 }
 
 export interface ObservedProcess {

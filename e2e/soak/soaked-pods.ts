@@ -79,7 +79,7 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
         return { name, pid, residentBytes: peakResidentBytes(pid) ?? 0 };
       }),
       shards: await shardsOf(this.#cluster.namespace, this.#cluster.name),
-      metrics: nodeAddresses(this.#cluster, ports.metrics),
+      respAddresses: nodeAddresses(this.#cluster, ports.resp),
     };
   }
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Findings } from './findings.ts';
 import { soakLimits } from './limits.ts';
-import { usedShare } from './node-memory.ts';
+import { readUsedShare } from './node-memory.ts';
 import type { ObservedProcess, ObservedShard, SoakedCluster } from './soaked-cluster.ts';
 
 const mebibyte = 1024 * 1024;
@@ -34,10 +34,10 @@ export class Watcher implements AsyncDisposable {
 
   async #watch(): Promise<void> {
     while (!this.#stop.signal.aborted) {
-      const { processes, shards, metrics } = await this.#cluster.observe();
+      const { processes, shards, respAddresses } = await this.#cluster.observe();
       for (const process of processes) this.#checkProcess(process);
       this.#checkShards(shards);
-      const share = await fullestShare(metrics);
+      const share = await fullestShare(respAddresses);
       if (share !== undefined) this.#findings.observeMemory(share);
       await sleep(soakLimits.observeMs);
     }
@@ -70,16 +70,7 @@ export class Watcher implements AsyncDisposable {
 
 /** Returns undefined while no node answers. */
 async function fullestShare(addresses: readonly string[]): Promise<number | undefined> {
-  const shares = addresses.map(async (address) => {
-    try {
-      const response = await fetch(`http://${address}/metrics`, {
-        signal: AbortSignal.timeout(soakLimits.observeMs * 2),
-      });
-      return usedShare(await response.text()) ?? [];
-    } catch {
-      return [];
-    }
-  });
-  const known = (await Promise.all(shares)).flat();
+  const shares = await Promise.all(addresses.map(readUsedShare));
+  const known = shares.filter((share) => share !== undefined);
   return known.length === 0 ? undefined : Math.max(...known);
 }
