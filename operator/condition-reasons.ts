@@ -14,7 +14,8 @@ export interface Reason {
 const nothing = '';
 
 export const conditionMeanings = {
-  Ready: 'The cluster is available, and its state matches the spec.',
+  Ready:
+    'The cluster is available, and its pods match the spec. Progressing shows whether pods still start or shards move.',
   Available: 'Every shard has a serving leader, and enough copies in sync to accept writes.',
   InSync: 'Every copy of every shard is in sync.',
   Balanced: 'Shards are distributed evenly, and led by their preferred nodes.',
