@@ -19,12 +19,12 @@ export function peakResidentBytes(pid: number): number | undefined {
 
 /**
  * Returns the used share of the memory that writes can fill, or `undefined` if the node does not
- * answer in time. It asks the Redis port, because `/metrics` can be a second old. Clients fill a
- * node in less time.
+ * answer in time. It asks the Redis port, because `/metrics` can be a second old. Two long commands
+ * fill a quarter of a node for 50 ms, so only its recent peak explains the refusals of that time.
  */
 export async function readUsedShare(address: string): Promise<number | undefined> {
   const info = await readMemoryInfo(address);
-  const [used, budget] = ['used_memory', 'maxmemory'].map((name) => {
+  const [used, budget] = ['used_memory_recent_peak', 'maxmemory'].map((name) => {
     return new RegExp(`^${name}:(\\d+)`, 'm').exec(info ?? '')?.[1];
   });
   if (used === undefined || budget === undefined) return undefined;

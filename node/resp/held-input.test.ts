@@ -10,7 +10,6 @@ function fakeAllowance() {
   let buffers = 0;
   const engine = {
     allocateBuffer: () => (buffers++ === 0 ? 8 : 0),
-    freeBuffer: () => undefined,
     evictsKeys: () => true,
     view: (address: number, length: number) => arena.subarray(address, address + length),
   };
@@ -20,6 +19,9 @@ function fakeAllowance() {
     takeBytes: (place: 'arena' | 'heap', bytes: number) => {
       taken[place] += bytes;
       return true;
+    },
+    freeBuffer: ({ bytes }: { bytes: number }) => {
+      taken.arena -= bytes;
     },
     giveBack: (place: 'arena' | 'heap', bytes: number) => {
       taken[place] -= bytes;

@@ -140,11 +140,10 @@ export class HeldInput {
 
   #freeArena(): void {
     if (this.#address === 0) return;
-    this.#allowance.engine.freeBuffer(this.#address);
+    const buffer = { address: this.#address, bytes: this.#capacity };
     this.#address = 0;
-    const capacity = this.#capacity;
     this.#capacity = 0;
-    this.#allowance.giveBack('arena', capacity);
+    this.#allowance.freeBuffer(buffer);
   }
 
   #grow(length: number, needed: number): boolean {

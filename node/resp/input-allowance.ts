@@ -5,6 +5,7 @@
  */
 import type { Engine } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';
+import { recordRecentPeak } from '../runtime/recent-peak.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 
 /** Where the bytes of a waiting command are stored. */
@@ -59,6 +60,16 @@ export class InputAllowance {
     }
     this.#count(place, bytes);
     return true;
+  }
+
+  /** Frees a buffer of the arena, and gives its room back. */
+  freeBuffer({ address, bytes }: { readonly address: number; readonly bytes: number }): void {
+    if (bytes >= serverLimits.recentPeakCommandBytes) {
+      const usedBytes = this.engine.memoryStatistics().used;
+      recordRecentPeak(this.#options.statistics, { usedBytes, nowMs: Date.now() });
+    }
+    this.engine.freeBuffer(address);
+    this.giveBack('arena', bytes);
   }
 
   giveBack(place: Place, bytes: number): void {

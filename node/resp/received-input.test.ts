@@ -14,13 +14,13 @@ const engine = {
     unused += bytes;
     return unused - bytes;
   },
-  freeBuffer: () => undefined,
   view: (address: number, length: number) => new Uint8Array(memory, address, length),
 } as unknown as Engine;
 const allowance = {
   engine,
   commandBytesMax: 2 ** 18,
   takeBytes: () => true,
+  freeBuffer: () => undefined,
   giveBack: () => undefined,
 } as unknown as InputAllowance;
 

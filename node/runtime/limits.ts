@@ -96,6 +96,9 @@ export const serverLimits = {
    * Smaller: more of them lose their connections.
    */
   wholeInputShare: 1 / 4,
+  /** INFO shows the memory during commands of this length for so long. Shorter: a poll each second misses it. */
+  recentPeakCommandBytes: mebibyte,
+  recentPeakMs: 1_000,
   /** Replies that clients have not taken. Smaller: slow readers are cut off earlier. */
   outputShare: 1 / 32,
   outputBytesMax: 64 * mebibyte,

@@ -30,6 +30,8 @@ export const counterNames = [
   'unsentBytes',
   'callBytes',
   'usedPeakBytes',
+  'recentPeakBytes',
+  'recentPeakMs',
   'unknownCommands',
   'grpcConnections',
   'forwardedRequests',

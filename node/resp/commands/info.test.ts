@@ -1,5 +1,7 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { serverLimits } from '../../runtime/limits.ts';
 import { runCommand, withClient } from '../../server/testing/expect-replies.ts';
 
 function fieldsOf(text: string): Map<string, string> {
@@ -65,6 +67,22 @@ describe('INFO', () => {
       expect(fields).to.include.keys('maxmemory', 'total_system_memory', 'mem_clients_normal');
       expect(Number(fields.get('total_net_input_bytes'))).to.be.greaterThan(50);
     }));
+
+  it('shows the memory that a long command has used, for a second', async () => {
+    mock.timers.enable({ apis: ['Date'], now: Date.now() });
+    using _timers = mock.timers;
+    await withClient(async (client) => {
+      const readExcess = async (): Promise<number> => {
+        const fields = fieldsOf((await runCommand(client, 'INFO', 'memory')) as string);
+        return Number(fields.get('used_memory_recent_peak')) - Number(fields.get('used_memory'));
+      };
+      await runCommand(client, 'LPOS', 'absent', 'v'.repeat(4_000_000));
+      // The first buffer of the command exists until its bytes are in the final one.
+      expect(await readExcess()).to.be.within(4_000_000, 4_100_000 + serverLimits.heldFirstBytes);
+      mock.timers.tick(1_001);
+      expect(await readExcess()).to.equal(0);
+    });
+  });
 
   it('counts expired fields of hashes, until CONFIG RESETSTAT', () =>
     withClient(async (client, { engine }) => {

@@ -3,6 +3,7 @@ import { redisPolicies } from '@r-db/proto/eviction-policies.ts';
 import type { KeyCounts } from '../../engine/database-functions.ts';
 import { ledShards } from '../../runtime/led-shards.ts';
 import { memoryFigures, recordPeakMemory } from '../../runtime/memory-figures.ts';
+import { readRecentPeak } from '../../runtime/recent-peak.ts';
 import type { Services } from '../resp-context.ts';
 import { countKeys, type ServerCommand, word } from './command.ts';
 import {
@@ -55,6 +56,7 @@ const sections: Readonly<Record<string, (services: Services, view: InfoView) => 
     const memory = engine.memoryStatistics();
     const { resident, ...figures } = memoryFigures(statistics);
     const peak = recordPeakMemory(engine, statistics);
+    const recentPeak = readRecentPeak(statistics, { usedBytes: memory.used, nowMs: Date.now() });
     const system = totalmem();
     const compressed = engine.compressionStatistics();
     return [
@@ -65,6 +67,7 @@ const sections: Readonly<Record<string, (services: Services, view: InfoView) => 
       ['used_memory_peak', peak],
       ['used_memory_peak_human', human(peak)],
       ['used_memory_peak_perc', percent(memory.used, peak)],
+      ['used_memory_recent_peak', recentPeak],
       ['used_memory_dataset', memory.records],
       ['used_memory_dataset_perc', percent(memory.records, memory.used)],
       ['used_memory_overhead', memory.index + memory.buffers],
