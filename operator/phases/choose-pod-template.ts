@@ -4,13 +4,14 @@ import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed } from '../observe-cluster.ts';
 import { containerImage } from '../plan/node-image.ts';
+import { planSettings } from '../plan/shared-settings.ts';
 import type { Context } from '../reconcile-context.ts';
 import {
   addCertificates,
   certificateSecretOf,
   mountedCertificateSecret,
 } from '../specs/certificates.ts';
-import { seedOf, settingFiles } from '../specs/config-map.ts';
+import { seedOf } from '../specs/config-map.ts';
 import { addPasswords } from '../specs/passwords.ts';
 import { buildTemplate, type PodTemplate } from '../specs/pod-template.ts';
 import {
@@ -31,7 +32,7 @@ export function templateOf(context: Context, image: string): PodTemplate {
   return buildTemplate(cluster, {
     resolved,
     image,
-    files: settingFiles(cluster, resolved),
+    files: planSettings(context),
     delivery,
     restartedAt: restartedAt(context),
   });

@@ -14,6 +14,7 @@ import { ApiError, eachBounded, type View } from '../object-api.ts';
 import { isOwn } from '../observe-cluster.ts';
 import { planEvictions } from '../plan/evictions.ts';
 import { imageOf } from '../plan/node-image.ts';
+import { planSettings } from '../plan/shared-settings.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { type Context, isBlocked } from '../reconcile-context.ts';
 import { buildConfigMap, seedOf } from '../specs/config-map.ts';
@@ -70,12 +71,12 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
 }
 
 async function ensureConfig(context: Context, secret: PeerSecret | undefined): Promise<void> {
-  const { cluster, resolved, observed } = context;
+  const { cluster, observed } = context;
   const isNeeded = isSeedNeeded(observed);
   // Without the Secret, only the ConfigMap still has the seed of old pods.
   const seed = isNeeded ? (secret?.hashSeed ?? seedOf(observed.configMap)) : undefined;
   if (isNeeded && seed === undefined) return;
-  const wanted = buildConfigMap(cluster, resolved, seed);
+  const wanted = buildConfigMap(cluster, planSettings(context), seed);
   await applyObject(context, resourceTypes.ConfigMap, wanted, observed.configMap);
 }
 

@@ -5,6 +5,8 @@ import { objectNames, tlsDirectory } from '../object-names.ts';
 import type { RDbCluster, RDbClusterSpec } from '../rdbcluster.ts';
 import type { Delivery } from './settings-mounts.ts';
 
+export const clientCertificatesEntry = 'RDB_TLS_CLIENT_CERTIFICATES';
+export const plainConnectionsEntry = 'RDB_TLS_PLAIN_CONNECTIONS';
 const volumeName = 'tls';
 
 /** Returns the name of the Secret with the certificates; undefined if clients use no TLS. */
@@ -25,9 +27,9 @@ export function certificateSecretOf({ metadata, spec }: RDbCluster): string | un
 export function tlsSetting({ tls }: RDbClusterSpec): Record<string, string> {
   if (tls === undefined || tls.mode === 'Disabled') return {};
   return {
-    RDB_TLS_CLIENT_CERTIFICATES: tls.clientCertificates,
+    [clientCertificatesEntry]: tls.clientCertificates,
     // Older nodes don't know this setting.
-    ...(tls.plainConnections === 'Accepted' ? { RDB_TLS_PLAIN_CONNECTIONS: 'Accepted' } : {}),
+    ...(tls.plainConnections === 'Accepted' ? { [plainConnectionsEntry]: 'Accepted' } : {}),
   };
 }
 

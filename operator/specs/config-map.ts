@@ -54,7 +54,7 @@ export function settingFiles(
 /** `seed`: the hash seed, if pods of version 0.1 still need it here. */
 export function buildConfigMap(
   cluster: RDbCluster,
-  resolved: Reloadable,
+  files: Readonly<Record<string, string>>,
   seed?: string,
 ): KubernetesObject {
   const old = seed === undefined ? {} : { [hashSeedEntry]: seed };
@@ -63,7 +63,7 @@ export function buildConfigMap(
     kind: 'ConfigMap',
     name: objectNames(cluster.metadata.name).configMap,
     component: 'config',
-    body: { data: { ...old, ...settingFiles(cluster, resolved) } },
+    body: { data: { ...old, ...files } },
   });
 }
 

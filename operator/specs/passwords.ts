@@ -4,6 +4,7 @@
  */
 import type { V1PodTemplateSpec, V1Volume } from '@kubernetes/client-node';
 import { defaultUser, type UserRights } from '@r-db/proto/users.ts';
+import type { JsonObject } from '../canonical-json.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { objectNames, passwordsDirectory } from '../object-names.ts';
 import type { Authentication, RDbCluster, SpecUser } from '../rdbcluster.ts';
@@ -11,6 +12,7 @@ import type { Delivery } from './settings-mounts.ts';
 
 /** Key of the generated password in its Secret. */
 export const passwordEntry = 'password';
+export const usersEntry = 'RDB_USERS';
 const volumeName = 'passwords';
 
 /** The parts of a cluster that determine who can log in. */
@@ -47,6 +49,15 @@ function mountsPasswords({ spec }: KubernetesObject): boolean {
   return template?.spec?.volumes?.some(({ name }) => name === volumeName) === true;
 }
 
+/** Returns the name and the key of the Secret of each user, in pods with this spec. */
+export function mountedPasswords(podSpec: JsonObject) {
+  const volumes = (podSpec['volumes'] ?? []) as unknown as readonly V1Volume[];
+  const sources = volumes.find(({ name }) => name === volumeName)?.projected?.sources ?? [];
+  return sources.flatMap(({ secret }) =>
+    (secret?.items ?? []).map(({ key, path }) => ({ user: path, name: secret?.name, key })),
+  );
+}
+
 /** True if the operator generates the password of the only user. */
 export function hasGeneratedPassword(cluster: RDbCluster): boolean {
   return authenticationOf(cluster) === 'Password' && (cluster.spec.users ?? []).length === 0;
@@ -76,7 +87,7 @@ export function userSetting(cluster: Settled): Record<string, string> {
           ...{ name, access, keys },
           ...(database === undefined ? {} : { database }),
         }));
-  return { RDB_USERS: JSON.stringify(known) };
+  return { [usersEntry]: JSON.stringify(known) };
 }
 
 /** Adds the passwords to a pod template. Without them, the template stays as it is. */
