@@ -92,6 +92,18 @@ describe('access from outside of Kubernetes', () => {
     expect(addresses()).to.equal('192.0.2.1:30379');
   });
 
+  it('gives up a cordoned host, unless all hosts are cordoned', async () => {
+    await start({ type: 'NodePort' });
+    assignNodePort('demo-external', 30_379);
+    await world.settle();
+    world.kubernetes.cordonedHosts.add('host-0');
+    await world.settle();
+    expect(addresses()).to.equal('192.0.2.1:30379');
+    world.kubernetes.cordonedHosts.add('host-1').add('host-2');
+    await world.settle();
+    expect(addresses()).to.equal('192.0.2.1:30379');
+  });
+
   it('prefers the name in the spec', async () => {
     await start({ type: 'NodePort', externalHost: 'redis.example.com' });
     assignNodePort('demo-external', 30_379);

@@ -41,7 +41,7 @@ export function findExternalAddresses(
 
 /**
  * Chooses the Kubernetes node whose address clients get. Keeps the current one as long as it works, so
- * that clients don't reconnect.
+ * that clients don't reconnect. Avoids cordoned hosts, because they will probably be shut down.
  */
 function chooseHost(
   { cluster, configMap, nodes }: Observed,
@@ -53,7 +53,9 @@ function chooseHost(
   const usable =
     cluster.spec.service.externalTrafficPolicy === 'Local' ? withPods : [...withPods, ...others];
   const known = current?.cluster.host;
-  return known !== undefined && usable.includes(known) ? known : withPods[0];
+  const choices = known !== undefined && usable.includes(known) ? [known, ...withPods] : withPods;
+  const cordoned = [...hosts.values()].filter(({ isCordoned }) => isCordoned);
+  return choices.find((one) => !cordoned.some(({ address }) => address === one)) ?? choices[0];
 }
 
 /** Returns undefined if the host is lost. The operator may lack the permission to read hosts. */
