@@ -156,6 +156,7 @@ describe('a new cluster', () => {
     world.kubernetes.jobs.endOf = () => ({ succeeds: false, output: 'it already has 5 keys' });
     await world.settle();
     expect(world.reasonOf('Restored')).to.equal('RestoreFailed');
+    expect(world.condition('Restored')?.message).to.contain('correct the cause and delete the Job');
     expect(world.condition('Restored')?.message).to.contain('remove spec.restoreFrom to keep');
     const backup = () => asBackup(world.get(resourceTypes.RDbBackup, 'nightly')).status;
     expect(backup()?.conditions?.[1]?.reason).to.equal('Waiting');
