@@ -29,7 +29,7 @@ describe('the user of rdb', () => {
     expect(await chooseLogin(given)).to.deep.equal({ user: 'u', password: 'p' });
   });
 
-  it('can do everything in a pod, and sends the newest password', async () => {
+  it('can do everything in a pod, and sends the first password', async () => {
     const pod = { RDB_CONFIG_DIRECTORY: directory, RDB_PASSWORDS_DIRECTORY: directory };
     expect(await chooseLogin(pod)).to.deep.equal({ user: 'ops', password: 'new' });
     const app = await chooseLogin({ ...pod, RDB_USER: 'app' });

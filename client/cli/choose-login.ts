@@ -97,7 +97,7 @@ async function findAdmin(
   return users[0]?.name ?? defaultUser;
 }
 
-/** The first line is the newest password. */
+/** Returns the first line, because nodes might not yet know a password that was added below it. */
 async function readPassword(directory: string, user: string): Promise<string> {
   return (await readText(join(directory, user))).trim().split(/\r?\n/)[0] ?? '';
 }
