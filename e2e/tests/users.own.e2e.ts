@@ -185,4 +185,20 @@ describe('users and TLS', function () {
     expect(await readCa()).to.equal(known);
     expect(await redis(host, shop, 'ACL', 'WHOAMI')).to.equal('shop');
   });
+
+  it('turn TLS off, while old pods accept plain clients', async () => {
+    const shop = as('shop', 'changed');
+    await patch({ tls: { plainConnections: 'Accepted' } });
+    await untilAll(shop, ['ACL', 'WHOAMI'], /^shop$/);
+    const old = (await nodePods(namespace, name)).map(({ metadata }) => metadata.uid);
+    await patch({ tls: null });
+    await waitUntil('all pods are new', replacedMs, async () => {
+      for (const ordinal of nodeNames.keys()) {
+        const reply = await redis(nodeHost(namespace, name, ordinal), shop, 'PING');
+        expect(reply).not.to.contain('requires TLS');
+      }
+      return (await nodePods(namespace, name)).every(({ metadata }) => !old.includes(metadata.uid));
+    });
+    await untilAll(shop, ['GET', 'shop:0'], /^x$/);
+  });
 });
