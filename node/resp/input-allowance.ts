@@ -2,6 +2,9 @@
  * Bounds the memory of the incomplete and waiting commands of a thread: short ones on the heap,
  * long ones in buffers of the arena. When there is no room, it disconnects the slowest senders to
  * make room for clients that make progress.
+ *
+ * An open transaction keeps its memory until more input arrives. So transactions get only a part of
+ * the heap, and have their own bound in the arena.
  */
 import type { Engine } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';
@@ -32,6 +35,9 @@ export class InputAllowance {
   readonly #options: InputAllowanceOptions;
   readonly #bytesMax: Readonly<Record<Place, number>>;
   readonly #bytes: Record<Place, number> = { heap: 0, arena: 0 };
+  /** The part of `#bytes` that belongs to transactions. */
+  readonly #queued: Record<Place, number> = { heap: 0, arena: 0 };
+  readonly #queuedArenaBytesMax: number;
 
   constructor(options: InputAllowanceOptions) {
     const { engine, heapBytesMax } = options;
@@ -46,6 +52,11 @@ export class InputAllowance {
       (2 * this.commandBytesMax) / (1 - serverLimits.wholeInputShare),
     );
     this.#bytesMax = { heap: heapBytesMax, arena };
+    // The longest transaction fits, also if half of each block stays unused.
+    this.#queuedArenaBytesMax = Math.max(
+      (budgetBytes * serverLimits.queuedArenaShare) / threads,
+      2 * this.commandBytesMax,
+    );
   }
 
   /**
@@ -55,7 +66,7 @@ export class InputAllowance {
    */
   takeBytes(place: Place, bytes: number, isWhole = false): boolean {
     const share = isWhole ? 1 : 1 - serverLimits.wholeInputShare;
-    while (this.#bytes[place] + bytes > this.#bytesMax[place] * share) {
+    while (this.#sharedBytes(place) + bytes > this.#bytesMax[place] * share) {
       if (!this.#options.cutOffSlowest(place)) return false;
     }
     this.#count(place, bytes);
@@ -75,6 +86,34 @@ export class InputAllowance {
   giveBack(place: Place, bytes: number): void {
     this.#count(place, -bytes);
     if (place === 'arena') this.#options.onRoom();
+  }
+
+  /**
+   * Takes room for commands or watched keys of a transaction. `usesReserve`: it can have the heap
+   * that is reserved for short transactions. Returns false if there is none.
+   */
+  takeQueued(place: Place, bytes: number, usesReserve = false): boolean {
+    const { queuedHeapShare, queuedLongHeapShare } = serverLimits;
+    const total = this.#queued[place] + bytes;
+    if (place === 'heap') {
+      const share = usesReserve ? queuedHeapShare : queuedLongHeapShare;
+      if (total > this.#bytesMax.heap * share || !this.takeBytes(place, bytes)) return false;
+    } else if (total > this.#queuedArenaBytesMax) {
+      this.#options.statistics.add('overloads', 1);
+      return false;
+    } else this.#count(place, bytes);
+    this.#queued[place] += bytes;
+    return true;
+  }
+
+  releaseQueued(place: Place, bytes: number): void {
+    this.#queued[place] -= bytes;
+    this.giveBack(place, bytes);
+  }
+
+  /** Returns the bytes that `#bytesMax` bounds. */
+  #sharedBytes(place: Place): number {
+    return this.#bytes[place] - (place === 'arena' ? this.#queued.arena : 0);
   }
 
   #count(place: Place, bytes: number): void {

@@ -99,6 +99,15 @@ export const serverLimits = {
   /** INFO shows the memory during commands of this length for so long. Shorter: a poll each second misses it. */
   recentPeakCommandBytes: mebibyte,
   recentPeakMs: 1_000,
+  /** The part of that heap for open transactions. Larger: the input that ends them has no room. */
+  queuedHeapShare: 1 / 2,
+  /** Transactions above `queuedShortBytes` get only this part, so that short ones still have room. */
+  queuedLongHeapShare: 3 / 8,
+  queuedShortBytes: 64 * kibibyte,
+  /** Share of the data budget for their other commands. Small, because EXEC copies them. */
+  queuedArenaShare: 1 / 16,
+  /** These commands share blocks of at least this length. Larger: fewer transactions fit. */
+  queuedBlockBytes: 256 * kibibyte,
   /** Replies that clients have not taken. Smaller: slow readers are cut off earlier. */
   outputShare: 1 / 32,
   outputBytesMax: 64 * mebibyte,

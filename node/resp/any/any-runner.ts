@@ -143,7 +143,7 @@ export class AnyRunner extends CommandRunner {
     if (row === undefined || !fits(row.arity, reader.count)) {
       // The engine replies with the error.
       if (row?.name === 'EXEC') this.#endTransaction();
-      if (this.#transaction !== undefined) this.#transaction.isAborted = true;
+      this.#transaction?.abort();
       return undefined;
     }
     if (row.name === 'RESET' || row.name === 'QUIT') this.#endTransaction();
@@ -151,7 +151,7 @@ export class AnyRunner extends CommandRunner {
   }
 
   override failTransaction(): void {
-    if (this.#transaction !== undefined) this.#transaction.isAborted = true;
+    this.#transaction?.abort();
     super.failTransaction();
   }
 

@@ -14,15 +14,18 @@ import type { InputAllowance } from '../input-allowance.ts';
 import type { CommandReader } from './command-reader.ts';
 import { rememberScript, withSource } from './forwarded-scripts.ts';
 import { severalSlots } from './several-slots.ts';
-import { type SplitCommand, splitCommand } from './split-command.ts';
+import { type SlotPart, type SplitCommand, splitCommand } from './split-command.ts';
+import { TransactionMemory } from './transaction-memory.ts';
 
 /** A pattern with a complete `{tag}` before its special characters, or without any (transactions/list-keys.ts). */
 const patternOfOneSlot = /^(?:[^*?[\\{]*\{[^*?[\\}]+\}|[^*?[\\]*$)/;
 
 const shaLength = 40;
+const nothing = new Uint8Array(0);
 
 export interface QueuedCommand {
-  readonly command: Buffer;
+  /** Empty if it is split. */
+  readonly command: Uint8Array;
   /** Undefined: it has no keys, or is split. */
   readonly slot: number | undefined;
   /** Undefined: all its keys are in one slot. */
@@ -38,8 +41,6 @@ export interface TransactionOptions {
 }
 
 export class AnyTransaction {
-  /** A command was refused, so EXEC fails. */
-  isAborted = false;
   readonly queued: QueuedCommand[] = [];
   hasScript = false;
   /** The slots of all keys. */
@@ -47,11 +48,24 @@ export class AnyTransaction {
   readonly #options: TransactionOptions;
   /** Slot and SHA-1 of each script whose source is in the queue. */
   readonly #sources = new Set<string>();
+  readonly #memory: TransactionMemory;
+  #isAborted = false;
   #arguments = 0;
   #bytes = 0;
 
   constructor(options: TransactionOptions) {
     this.#options = options;
+    this.#memory = new TransactionMemory(options.allowance);
+  }
+
+  get isAborted(): boolean {
+    return this.#isAborted;
+  }
+
+  /** Called if a command was refused. EXEC fails then, so the commands need no memory any more. */
+  abort(): void {
+    this.#isAborted = true;
+    this.free();
   }
 
   /** Whether EXEC fails because of the slots. WATCH protects only the transaction of its own slot. */
@@ -73,10 +87,11 @@ export class AnyTransaction {
       this.#bytes + command.length > allowance.commandBytesMax;
     const split = isPerSlot && database === 0 ? splitCommand(row, reader) : undefined;
     const problem = this.#findProblem(row, reader, split !== undefined);
-    if (problem !== undefined || isLong || !allowance.takeBytes('heap', command.length)) {
-      this.isAborted = true;
-      return problem ?? (isLong ? messages.LONG_TRANSACTION : messages.OUT_OF_MEMORY);
+    if (problem !== undefined || isLong) {
+      this.abort();
+      return problem ?? messages.LONG_TRANSACTION;
     }
+    if (this.#isAborted) return messages.QUEUED;
     // From database 1 on, each of these commands belongs to the slot of the database.
     const routingSlot = /^(KEYS|SCAN|DBSIZE|SPUBLISH)$/.test(row.name)
       ? reader.slotOf(1, database)
@@ -87,8 +102,29 @@ export class AnyTransaction {
     this.#arguments += reader.count;
     this.#bytes += command.length;
     if (row.group === 'scripting') this.hasScript = true;
-    this.queued.push({ command: Buffer.from(command), slot, split });
-    return messages.QUEUED;
+    const error = split === undefined ? this.#queueWhole(command, slot) : this.#queueParts(split);
+    if (error !== undefined) this.abort();
+    return error ?? messages.QUEUED;
+  }
+
+  /** Returns the error if there is no memory. */
+  #queueWhole(given: Uint8Array, slot: number | undefined): string | undefined {
+    const command = this.#memory.storeCommand(given);
+    if (typeof command === 'string') return command;
+    this.queued.push({ command, slot, split: undefined });
+    return undefined;
+  }
+
+  /** Returns the error if there is no memory. */
+  #queueParts(split: SplitCommand): string | undefined {
+    const parts: SlotPart[] = [];
+    for (const part of split.parts) {
+      const command = this.#memory.storeCommand(part.command);
+      if (typeof command === 'string') return command;
+      parts.push({ ...part, command });
+    }
+    this.queued.push({ command: nothing, slot: undefined, split: { ...split, parts } });
+    return undefined;
   }
 
   /**
@@ -131,7 +167,9 @@ export class AnyTransaction {
 
   /** Releases the memory of the commands. */
   free(): void {
-    this.#options.allowance.giveBack('heap', this.#bytes);
+    this.#memory.free();
+    this.queued.length = 0;
+    this.#sources.clear();
     this.#bytes = 0;
   }
 }

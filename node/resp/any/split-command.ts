@@ -10,7 +10,7 @@ import { replyEnd } from './reply-end.ts';
 /** The keys of a command that are in one slot. */
 export interface SlotPart {
   readonly slot: number;
-  readonly command: Buffer;
+  readonly command: Uint8Array;
   /** Places of the keys among all keys of the command, from 0. */
   readonly places: readonly number[];
 }

@@ -4,6 +4,7 @@
  */
 import { engineLimits } from '../../engine/limits.ts';
 import { messages } from '../../engine/reply-texts.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import { encodeCommand } from './encode-command.ts';
 import { replyEnd } from './reply-end.ts';
@@ -38,7 +39,8 @@ export class WatchedKeys {
     const isLong =
       this.#words.length + 2 * keys.length > engineLimits.commandArgumentsMax ||
       this.#bytes + bytes > engineLimits.watchedBytesMax;
-    if (isLong || !this.#allowance.takeBytes('heap', bytes)) return false;
+    const isShort = this.#bytes + bytes <= serverLimits.queuedShortBytes;
+    if (isLong || !this.#allowance.takeQueued('heap', bytes, isShort)) return false;
     this.#bytes += bytes;
     return true;
   }
@@ -96,7 +98,7 @@ export class WatchedKeys {
   }
 
   free(): void {
-    this.#allowance.giveBack('heap', this.#bytes);
+    this.#allowance.releaseQueued('heap', this.#bytes);
     this.#bytes = 0;
   }
 }
