@@ -20,7 +20,7 @@ export const controlBlock = {
   replicaReadable: 44,
 } as const;
 /** Bits of `refuses` (assembly/control.ts). */
-const refuses = { memory: 1, writes: 2 } as const;
+const refuses = { memory: 1, writes: 2, reserve: 4 } as const;
 
 export function publishServing(exports: EngineExports, shard: number, serving: Serving): void {
   const leader = serving.role === 'leader' ? serving : undefined;
@@ -33,6 +33,7 @@ export function publishServing(exports: EngineExports, shard: number, serving: S
     leader?.readUntilMs ?? replica?.freshAsOfMs ?? 0,
     leader?.writable === true ? 1 : 0,
     (leader?.refuseMemory === true ? refuses.memory : 0) |
+      (leader?.refuseReserve === true ? refuses.reserve : 0) |
       (leader?.tooFewReplicas === true ? refuses.writes : 0),
     replica?.replicaReadable === true ? 1 : 0,
   );
@@ -60,6 +61,7 @@ export function readServing(data: DataView, at: number): Serving {
     readUntilMs: data.getFloat64(at + controlBlock.readUntilMs, true),
     writable: data.getUint32(at + controlBlock.writable, true) === 1,
     ...(refused & refuses.memory ? { refuseMemory: true } : {}),
+    ...(refused & refuses.reserve ? { refuseReserve: true } : {}),
     ...(refused & refuses.writes ? { tooFewReplicas: true } : {}),
   };
 }

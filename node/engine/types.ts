@@ -108,6 +108,8 @@ export type Serving =
       readonly writable: boolean;
       /** A follower has no memory left. Commands that need memory are refused. */
       readonly refuseMemory?: boolean;
+      /** It also has no reserve for bookkeeping, such as that of XREADGROUP. */
+      readonly refuseReserve?: boolean;
       /**
        * Too few replicas have been in sync for too long. Writes don't park, but fail at once with
        * NOREPLICAS.

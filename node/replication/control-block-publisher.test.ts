@@ -57,6 +57,15 @@ describe('the control block of a new leader', () => {
     expect(published.at(-1)).to.include({ role: 'leader', refuseMemory: false });
   });
 
+  it('refuses bookkeeping only while a follower has no reserve', () => {
+    become(leader(1));
+    for (const bytes of [1, 0, 1]) {
+      followerMemory.set(follower, bytes);
+      publisher.updateMemory();
+      expect(published.at(-1)).to.include({ refuseMemory: true, refuseReserve: bytes === 0 });
+    }
+  });
+
   it('refuses writes from the start if a follower is full', () => {
     followerMemory.set(follower, limits.followerFreeBytesMin - 1);
     become(leader(1));

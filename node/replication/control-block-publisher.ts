@@ -33,6 +33,8 @@ export class ControlBlockPublisher {
   readonly #core: PublishedCore;
   /** Writes that need memory are rejected. */
   #refuseMemory = false;
+  /** Bookkeeping, such as that of XREADGROUP, is rejected too. */
+  #refuseReserve = false;
   /** The time for which the published copy is known to be fresh. */
   #publishedAsOfMs: number | undefined;
   #otherLeader: Incarnation | undefined;
@@ -73,9 +75,13 @@ export class ControlBlockPublisher {
     const { serving } = this.#core;
     if (serving.role !== 'leader') return;
     const refuse = this.#isFollowerFull;
-    if (refuse === this.#refuseMemory) return;
+    if (refuse === this.#refuseMemory && this.#isReserveUsed === this.#refuseReserve) return;
     this.#refuseMemory = refuse;
     this.#publishComplete(serving);
+  }
+
+  get #isReserveUsed(): boolean {
+    return this.followerFreeBytes === 0;
   }
 
   get #isFollowerFull(): boolean {
@@ -97,7 +103,13 @@ export class ControlBlockPublisher {
     if (serving.role === 'leader') {
       // Writes wait for a short time, and the server then explains the reason.
       const writable = serving.writable && serving.isDiskFailing !== true;
-      return { ...serving, writable, refuseMemory: this.#refuseMemory };
+      this.#refuseReserve = this.#isReserveUsed;
+      return {
+        ...serving,
+        writable,
+        refuseMemory: this.#refuseMemory,
+        refuseReserve: this.#refuseReserve,
+      };
     }
     const { freshAsOfMs, holding } = this.#core;
     if (serving.role !== 'elsewhere' || freshAsOfMs === undefined) return serving;

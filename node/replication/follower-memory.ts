@@ -44,5 +44,8 @@ export class FollowerMemory {
   }
 }
 
-const levelOf = (freeBytes: number): number =>
-  freeBytes < limits.followerFreeBytesMin ? 0 : freeBytes < limits.followerFreeBytesAgain ? 1 : 2;
+function levelOf(freeBytes: number): number {
+  if (freeBytes === 0) return 0;
+  if (freeBytes < limits.followerFreeBytesMin) return 1;
+  return freeBytes < limits.followerFreeBytesAgain ? 2 : 3;
+}

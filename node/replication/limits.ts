@@ -90,6 +90,8 @@ export const limits = {
    * full.
    */
   cutsBeyondBudget: 1 / 32,
+  /** The same for bookkeeping, such as that of XREADGROUP: a quarter of the engine's reserve, as on leaders. */
+  bookkeepingBeyondBudget: 1 / 32,
   /** Size of one part of a snapshot. Larger: fewer round trips, but longer event-loop turns. */
   cutBytes: 256 * 1024,
   /**

@@ -31,6 +31,11 @@ describe('memory for unapplied entries', () => {
     expect(reserve.freeBytes).to.equal(100 * mebibyte);
   });
 
+  it('is reported as 1 byte while there is a reserve for bookkeeping', () => {
+    expect(reserveOf({ budget: 100 * mebibyte, used: 103 * mebibyte }).freeBytes).to.equal(1);
+    expect(reserveOf({ budget: 100 * mebibyte, used: 104 * mebibyte }).freeBytes).to.equal(0);
+  });
+
   it('always has room for deletions', () => {
     const reserve = reserveOf({ budget: 100 * mebibyte, used: 200 * mebibyte });
     expect(reserve.fits(limits.smallBatchBytes)).to.equal(true);
@@ -61,7 +66,9 @@ describe('FollowerMemory', () => {
     const memory = new FollowerMemory();
     expect(memory.set(one, 2 ** 30)).to.equal(false);
     expect(memory.set(one, limits.followerFreeBytesMin - 1)).to.equal(true);
-    expect(memory.set(one, 0)).to.equal(false);
+    expect(memory.set(one, 1)).to.equal(false);
+    expect(memory.set(one, 0)).to.equal(true);
+    expect(memory.set(one, 1)).to.equal(true);
     expect(memory.set(one, limits.followerFreeBytesAgain)).to.equal(true);
   });
 

@@ -26,9 +26,13 @@ export class MemoryReserve {
     this.refresh();
   }
 
-  /** Bytes of the budget that are neither used nor reserved, as of the last `refresh`. */
+  /**
+   * Bytes of the budget that are neither used nor reserved, as of the last `refresh`. It is at least 1
+   * while there is a reserve for bookkeeping, because leaders reject that at 0.
+   */
   get freeBytes(): number {
-    return Math.max(0, this.#unused + this.#reusable - this.#total);
+    const free = this.#unused + this.#reusable - this.#total;
+    return free + this.#budget * limits.bookkeepingBeyondBudget > 0 ? Math.max(1, free) : 0;
   }
 
   /** Call this once per turn. A turn can contain many messages. */
@@ -49,7 +53,7 @@ export class MemoryReserve {
 
   /**
    * Returns whether entries of this size can be accepted. Small batches are always accepted: while
-   * a follower is full, leaders only send deletions and shorter values.
+   * a follower is full, leaders only send deletions, shorter values and bounded bookkeeping.
    */
   fits(bytes: number): boolean {
     return bytes <= limits.smallBatchBytes || this.#hasRoom(bytes, limits.entriesBeyondBudget);

@@ -25,6 +25,8 @@ import {
 export const REFUSES_MEMORY: u32 = 1;
 /** Too few replicas are in sync, so all writes are refused. */
 export const REFUSES_WRITES: u32 = 2;
+/** A follower has also used up its reserve for bookkeeping (collections/bookkeeping.ts). */
+export const REFUSES_RESERVE: u32 = 4;
 
 // @ts-ignore: decorator
 @inline

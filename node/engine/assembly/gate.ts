@@ -18,6 +18,7 @@ import {
   mayWrite,
   readUntilOf,
   REFUSES_MEMORY,
+  REFUSES_RESERVE,
   REFUSES_WRITES,
   refusesOf,
   roleOf,
@@ -164,6 +165,11 @@ function reasonOf(opened: i32): i32 {
 @inline
 export function mayTakeMemory(shard: Shard): bool {
   return (refusesOf(shard) & REFUSES_MEMORY) == 0;
+}
+
+/** Whether all followers have memory for bookkeeping (collections/bookkeeping.ts), even if they are full. */
+export function followersHaveReserve(shard: Shard): bool {
+  return (refusesOf(shard) & REFUSES_RESERVE) == 0;
 }
 
 /** Returns the `ParkReason` for JavaScript. `reason` is NOT_SERVING, WRITER_BUSY or BATCH_OUT. */

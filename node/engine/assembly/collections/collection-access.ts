@@ -46,6 +46,7 @@ import { mayAnswer } from '../gate';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
 import { mayPassBudget } from '../memory/runs';
+import { fitsAsBookkeeping } from './bookkeeping';
 import { Cell, idOfCell, shardOfCell, sideOf } from '../twin/cell';
 import {
   blobHeader,
@@ -268,8 +269,9 @@ export function failLongCollection(thread: Thread): i32 {
   return fail(thread, MESSAGE_LONG_ELEMENT, MESSAGE_LONG_ELEMENT_LENGTH);
 }
 
-/** A page that isn't longer than the old one can also be stored while memory is short. */
-function mustFit(target: Target, bytes: u32): bool {
+/** A page that isn't longer than the old one can also be stored while memory is short. So can bookkeeping. */
+function mustFit(thread: Thread, target: Target, bytes: u32): bool {
+  if (fitsAsBookkeeping(thread, target.shard, bytes)) return true;
   return target.record != 0 && bytes <= target.end - target.page && mayPassBudget(bytes);
 }
 
@@ -281,7 +283,7 @@ export function buildPage(thread: Thread, target: Target, bytes: u32): usize {
   const built =
     bytes <= INLINE_VALUE_BYTES_MAX
       ? joinScratch(thread)
-      : makeBlob(thread, bytes, KIND_RECORDS, mustFit(target, bytes));
+      : makeBlob(thread, bytes, KIND_RECORDS, mustFit(thread, target, bytes));
   target.built = built;
   target.builtBytes = bytes;
   return built;
@@ -342,7 +344,8 @@ export function storeHead(thread: Thread, target: Target, expiryMs: i64): bool {
   const head = joinScratch(thread);
   const bytes = writeHead(collection, head, fieldBytesOf(target));
   // The old head has the same length, so this needs no more memory.
-  const must = target.record != 0 && isLarge(target.record);
+  const isSameLength = target.record != 0 && isLarge(target.record);
+  const must = isSameLength || fitsAsBookkeeping(thread, target.shard, bytes);
   const record = recordOfBytes(thread, target.key, target.length, head, bytes, expiryMs, must);
   if (record == 0) return false;
   setType(record, target.type | LARGE);
@@ -408,7 +411,7 @@ export function storePageWithExpiry(thread: Thread, target: Target, expiryMs: i6
   }
   const shard = changetype<Shard>(target.shard);
   const cell = changetype<Cell>(target.cell);
-  const must = mustFit(target, bytes);
+  const must = mustFit(thread, target, bytes);
   const built = target.built;
   let record: usize;
   if (bytes <= INLINE_VALUE_BYTES_MAX) {

@@ -19,6 +19,7 @@ import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
 import { INTERNAL_LENGTH } from '../memory/key-length';
 import { mayPassBudget } from '../memory/runs';
+import { fitsAsBookkeeping } from './bookkeeping';
 import { Cell, cellAt, shardOfCell } from '../twin/cell';
 import { earliestExpiry } from './field-expiry';
 import {
@@ -210,10 +211,12 @@ export function pageLength(collection: usize, page: u32): u32 {
   return record == 0 ? 0 : storedLength(record);
 }
 
-/** Whether a page can also be stored while memory is short, because the collection doesn't grow. */
+/** Whether a page can also be stored while memory is short, because the collection gets no new data. */
 export function mustFitPage(collection: usize, page: u32, length: u32): bool {
   const before = pageLength(collection, page);
-  return (length <= before || collectionAt(collection).isShrinking != 0) && mayPassBudget(length);
+  const state = collectionAt(collection);
+  if (fitsAsBookkeeping(changetype<Thread>(state.thread), state.shard, length)) return true;
+  return (length <= before || state.isShrinking != 0) && mayPassBudget(length);
 }
 
 /**

@@ -182,6 +182,12 @@ export function mayUseReserve(bytes: u32): bool {
   return longestRun() > units && isSpare(units, 1);
 }
 
+/** The same for collections/bookkeeping.ts. It gets only the first quarter, so that removals can still copy their pages. */
+export function hasRoomForBookkeeping(bytes: u32): bool {
+  const units = bytes >> UNIT_BITS;
+  return longestRun() > units && isSpare(units, 3);
+}
+
 function isSpare(units: u32, keptQuarters: u32): bool {
   const arena = header();
   const heapUnits = <u32>((arena.top - arena.heapStart) >> UNIT_BITS);

@@ -1,6 +1,7 @@
 /** Stores the root of a stream, and the pages of a large one. */
 import { INLINE_VALUE_BYTES_MAX, MESSAGE_LONG_STREAM, MESSAGE_LONG_STREAM_LENGTH } from '../generated/constants';
 import { joinScratch, KIND_RECORDS, Thread } from '../arena-layout';
+import { fitsAsBookkeeping } from '../collections/bookkeeping';
 import { buildPage, pageFits, storePage, Target } from '../collections/collection-access';
 import {
   beginCollection,
@@ -133,7 +134,8 @@ export function storeStreamHead(thread: Thread, target: Target, expiryMs: i64): 
   const slot = findForWriting(shard, cell, target.hash, target.key, target.length);
   const value = joinScratch(thread);
   const bytes = writeHead(target.collection, value, FIELD_BYTES);
-  const must = collectionAt(target.collection).isShrinking != 0 && mayPassBudget(bytes);
+  const isShrinking = collectionAt(target.collection).isShrinking != 0;
+  const must = isShrinking ? mayPassBudget(bytes) : fitsAsBookkeeping(thread, target.shard, bytes);
   const record = recordOfBytes(thread, target.key, target.length, value, bytes, expiryMs, must);
   if (record == 0) return false;
   setType(record, TYPE_STREAM | LARGE);
