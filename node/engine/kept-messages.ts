@@ -63,7 +63,7 @@ export class KeptMessages {
     const channel = this.#bytes.toString('latin1', at, at + exports.lengthOfArgument(thread, 1));
     this.work = 0;
     const receivers = this.countReceivers(channel, isSharded);
-    if (receivers < 0) return receivers;
+    if (receivers < 0) return -1 - Math.floor(this.work);
     this.#kept.length = index;
     const from = exports.addressOfArgument(thread, 2);
     const message = copyOfShared(this.#bytes, from, from + exports.lengthOfArgument(thread, 2));

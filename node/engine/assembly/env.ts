@@ -9,7 +9,7 @@ export declare function runScript(thread: u32, command: i32, protocol: u32): i32
 /**
  * Keeps the message of the current command until the call ends. `index`: the number of messages that this call has
  * kept. Returns the number of subscribers of this node in the lower 32 bits, and the work of finding them in the upper
- * ones. -1: the patterns of subscribers take too long.
+ * ones. If the patterns of subscribers take too long, it returns -1 minus the work.
  */
 export declare function keepMessage(thread: u32, index: u32, isSharded: bool): f64;
 

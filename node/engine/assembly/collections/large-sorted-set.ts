@@ -200,7 +200,10 @@ export function canReplyRanks(thread: Thread, target: Target, first: u32, count:
     if (left > 1) at = nextScored(tree, at);
   }
   thread.number = <i64>bytes;
-  return bytes <= LISTED_BYTES_MAX;
+  if (bytes <= LISTED_BYTES_MAX) return true;
+  // No reply follows that would count this walk.
+  thread.work += count >> 4;
+  return false;
 }
 
 /** Replies with elements from a rank on. Returns false if there is no memory. */

@@ -110,12 +110,13 @@ function combineSets(thread: Thread, shard: Shard, side: Side, operation: i32, f
     findSource(thread, shard, side, index, source);
     const elements = elementsOf(source, 1);
     const searches = operation != UNION && isSearched(elements, least);
-    total += searches ? least * SEARCH_COST : elements;
-    if (total > SET_OPERATION_ELEMENTS_MAX) return TOO_LONG;
+    const cost = searches ? least * SEARCH_COST : elements;
+    if (total + cost > SET_OPERATION_ELEMENTS_MAX) return refuseOperation(thread, total);
+    total += cost;
     // A search reads the members of the table.
     if (searches) findSource(thread, shard, side, base, source);
     bytes += bytesOfPages(source);
-    if (bytes > COMBINED_BYTES_MAX) return TOO_LONG;
+    if (bytes > COMBINED_BYTES_MAX) return refuseOperation(thread, total);
   }
   thread.work += max(total >> 5, <u32>(bytes >> 14));
   const isEmpty = operation == INTERSECTION && least == 0;
@@ -151,6 +152,12 @@ export function bytesOfPages(source: Target): u64 {
     bytes += <u64>(source.end - source.page);
   } while (selectNext(source));
   return bytes;
+}
+
+/** Counts the work of measuring the pages of `elements` members, and returns TOO_LONG. */
+function refuseOperation(thread: Thread, elements: u32): usize {
+  thread.work += elements >> 5;
+  return TOO_LONG;
 }
 
 function addMembers(table: ItemTable, source: Target): void {

@@ -82,6 +82,7 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
   if (isLong || lookups > SORTED_LOOKUPS_MAX) return failLongSort(thread);
   const needsTexts = sorter.isAlpha && !sorter.isUnsorted;
   const textBytes = needsTexts ? bytesOfTexts(thread, shard, side, target, width) : 0;
+  thread.work += count;
   if (textBytes > SORTED_BYTES_MAX) return failLongSort(thread);
   const bytes = WORK_BYTES + count * (ENTRY_BYTES + 8) + <u32>textBytes + 64;
   const entries = makeBuffer(thread, bytes);
@@ -92,7 +93,7 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
   // Numbers need an address that is a multiple of 8.
   sorter.work = (sorter.spare + count * 4 + 7) & ~7;
   sorter.texts = sorter.work + WORK_BYTES;
-  thread.work += count + <u32>(textBytes >> 12);
+  thread.work += <u32>(textBytes >> 12);
   const workLimit = thread.work + SORTED_WORK_MAX;
   if (!fillEntries(thread, shard, side, target, width, workLimit)) {
     dropBlob(thread, entries);

@@ -198,6 +198,7 @@ function combine(thread: Thread): i32 {
     source.score = operation.kind == DIFFERENCE ? key : <f64>elements * 65536 + key;
   }
   if (total > SCORE_OPERATION_ELEMENTS_MAX || read > COMBINED_BYTES_MAX) {
+    thread.work += <u32>(read >> 14);
     return fail(thread, MESSAGE_LONG_SCORE_OPERATION, MESSAGE_LONG_SCORE_OPERATION_LENGTH);
   }
   thread.work += max(<u32>total >> 4, <u32>(read >> 14));

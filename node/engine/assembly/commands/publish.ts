@@ -31,7 +31,10 @@ export function publishSharded(thread: Thread): i32 {
 
 function keep(thread: Thread, isSharded: bool): i32 {
   const result = keepMessage(thread.id, thread.publications, isSharded);
-  if (result < 0) return fail(thread, MESSAGE_SLOW_PATTERNS, MESSAGE_SLOW_PATTERNS_LENGTH);
+  if (result < 0) {
+    thread.work += <u32>(-1 - result);
+    return fail(thread, MESSAGE_SLOW_PATTERNS, MESSAGE_SLOW_PATTERNS_LENGTH);
+  }
   thread.publications++;
   thread.work += <u32>(<u64>result >> 32);
   countValueWork(thread, argumentLength(thread, 2));

@@ -65,7 +65,7 @@ import {
   seekPending,
 } from './stream-groups';
 import { failStreamId, increaseId, isLetter, parseId, replyId, setId, StreamId } from './stream-id';
-import { beginMeasure, measureEntry, measureOf, measureRange, replyEntry } from './stream-reply';
+import { abandonMeasure, beginMeasure, measureEntry, measureOf, measureRange, replyEntry } from './stream-reply';
 
 const DOLLAR: u32 = 36;
 const GREATER: u32 = 62;
@@ -90,7 +90,7 @@ export function readGroups(thread: Thread): i32 {
   for (let index = first; index < end; index++) {
     const before = measure.bytes;
     const found = measureStream(thread, shard, cell, index);
-    if (found != PROCEED) return found;
+    if (found != PROCEED) return abandonMeasure(thread, found);
     // A key can occur twice. Then its new entries are also among those that the consumer must acknowledge.
     if (isLetter(thread, idOf(thread, index), GREATER)) newBytes += measure.bytes - before;
     else measure.bytes += newBytes;

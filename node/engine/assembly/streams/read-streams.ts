@@ -57,7 +57,7 @@ import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
 import { cursorOf, headAt, idAt, openCursor, openRoot, optionsOf, seekFrom, seekLast } from './stream-entries';
 import { decreaseId, failStreamId, ID_TEXT_BYTES, increaseId, isLetter, parseId, setId, StreamId, writeId } from './stream-id';
-import { beginMeasure, measureOf, measureRange, replyEntries } from './stream-reply';
+import { abandonMeasure, beginMeasure, measureOf, measureRange, replyEntries } from './stream-reply';
 
 const DOLLAR: u32 = 36;
 const PLUS: u32 = 43;
@@ -147,7 +147,7 @@ export function readStreams(thread: Thread): i32 {
   let served: u32 = 0;
   for (let index = first; index < first + options.streams; index++) {
     const found = findNewEntries(thread, shard, side, index);
-    if (found != PROCEED) return found;
+    if (found != PROCEED) return abandonMeasure(thread, found);
     if (measure.entries == 0) continue;
     served++;
     measure.bytes += keyBytesOf(argumentLength(thread, index)) + STREAM_REPLY_BYTES;

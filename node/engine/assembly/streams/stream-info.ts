@@ -93,7 +93,7 @@ import {
   tallyOf,
 } from './stream-groups';
 import { replyId, setId } from './stream-id';
-import { beginMeasure, measureEntry, measureRange, replyEntries, replyEntry } from './stream-reply';
+import { abandonMeasure, beginMeasure, measureEntry, measureRange, replyEntries, replyEntry } from './stream-reply';
 
 /** The fields of a stream, group or consumer in a reply, without names. */
 const FIELDS_BYTES: u32 = 640;
@@ -270,7 +270,7 @@ function replyAll(thread: Thread, target: Target): i32 {
     bytes += <u64>group.pending * 2 * PENDING_REPLY_BYTES + min<u64>(group.pending, most) * longestName(group);
   }
   if (measure.isLong || listed > STREAM_REPLY_ITEMS_MAX) {
-    return fail(thread, MESSAGE_LONG_STREAM_REPLY, MESSAGE_LONG_STREAM_REPLY_LENGTH);
+    return abandonMeasure(thread, fail(thread, MESSAGE_LONG_STREAM_REPLY, MESSAGE_LONG_STREAM_REPLY_LENGTH));
   }
   const start = thread.out;
   const room = beginReply(thread, bytes);

@@ -71,6 +71,12 @@ export function measureRange(
   }
 }
 
+/** Counts the work of a command that fails after it has measured entries. Returns `failure`. */
+export function abandonMeasure(thread: Thread, failure: i32): i32 {
+  thread.work += measureOf(thread).items >> 5;
+  return failure;
+}
+
 /** Appends an entry: its ID, and an array of fields and values. */
 export function replyEntry(thread: Thread, cursor: EntryCursor): void {
   let items: u32 = 0;

@@ -50,7 +50,7 @@ import { sortNumbers } from './sort-numbers';
 import { beginChange, buildCopy, storeStream, undoChange } from './store-stream';
 import { cursorOf, groupsAt, headAt, idAt, openCursor, openRoot, seekExact, seekFrom, seekLast, seekUntil } from './stream-entries';
 import { failStreamId, increaseId, isLower, isZero, parseId, parseRangeId, replyId, setId, StreamId } from './stream-id';
-import { beginMeasure, measureRange, replyEntries } from './stream-reply';
+import { abandonMeasure, beginMeasure, measureRange, replyEntries } from './stream-reply';
 import { GIVEN_ID, NEW_ID, parseTrim, planCut, trimOptionsOf } from './trim-stream';
 
 export function addToStream(thread: Thread): i32 {
@@ -210,7 +210,7 @@ function replyRange(thread: Thread, target: Target, first: StreamId, last: Strea
   else seekFrom(cursor, first.ms, first.seq);
   const at = cursor.at;
   measureRange(measure, cursor, isBackward ? first : last, most, isBackward);
-  if (measure.isLong) return fail(thread, MESSAGE_LONG_STREAM_REPLY, MESSAGE_LONG_STREAM_REPLY_LENGTH);
+  if (measure.isLong) return abandonMeasure(thread, fail(thread, MESSAGE_LONG_STREAM_REPLY, MESSAGE_LONG_STREAM_REPLY_LENGTH));
   const room = beginReply(thread, measure.bytes);
   if (room != PROCEED) return room;
   if (at != 0 && isBackward) seekUntil(cursor, last.ms, last.seq);
