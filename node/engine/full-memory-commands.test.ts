@@ -77,6 +77,14 @@ describe('commands without the flag denyoom', () => {
     }
   });
 
+  it('need no reserve to repeat the pending entries of a consumer', () => {
+    const harness = makeCollections(3_000);
+    const entries = send(harness, 'XREADGROUP GROUP g one COUNT 500 STREAMS x >');
+    fillFollower(harness, true);
+    expect(send(harness, 'XREADGROUP GROUP g one STREAMS x 0')).to.equal(entries);
+    expect(send(harness, 'XADD x * f v')).to.match(/^-OOM /);
+  });
+
   it('are refused when a follower has no reserve for them', () => {
     const harness = makeCollections(5);
     send(harness, 'XREADGROUP GROUP g one COUNT 1 STREAMS x >');

@@ -19,7 +19,7 @@ import { copyBytes } from '../memory/bytes';
 import { mayPassBudget } from '../memory/runs';
 import { Cell, idOfCell, sideOf } from '../twin/cell';
 import { expiryOrNone, makeBlob, recordOfBytes } from '../twin/record';
-import { LARGE, setType, TYPE_STREAM } from '../twin/record-type';
+import { isLarge, LARGE, setType, TYPE_STREAM } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { hiddenSide, rollbackEntries } from '../twin/twin';
 import {
@@ -134,8 +134,9 @@ export function storeStreamHead(thread: Thread, target: Target, expiryMs: i64): 
   const slot = findForWriting(shard, cell, target.hash, target.key, target.length);
   const value = joinScratch(thread);
   const bytes = writeHead(target.collection, value, FIELD_BYTES);
-  const isShrinking = collectionAt(target.collection).isShrinking != 0;
-  const must = isShrinking ? mayPassBudget(bytes) : fitsAsBookkeeping(thread, target.shard, bytes);
+  // A head that replaces another one needs no more memory. So only the pages decide whether a change fits.
+  const replacesHead = target.record != 0 && isLarge(target.record);
+  const must = replacesHead ? mayPassBudget(bytes) : fitsAsBookkeeping(thread, target.shard, bytes);
   const record = recordOfBytes(thread, target.key, target.length, value, bytes, expiryMs, must);
   if (record == 0) return false;
   setType(record, TYPE_STREAM | LARGE);
