@@ -6,6 +6,13 @@
 import type { Incarnation } from './core/identity.ts';
 import type { CoreEvent } from './core/inputs-and-effects.ts';
 
+/** A request to make `node` the leader. `withinMs`: the hand-over must begin within this time. */
+export interface HandOverOrder {
+  readonly shard: number;
+  readonly node: string;
+  readonly withinMs: number;
+}
+
 /**
  * The reason why a hand-over doesn't begin. INVALID: the request is wrong. SHARD_MOVING: it is not
  * possible now.

@@ -36,6 +36,7 @@ import { Peers, type PeersOptions } from './peers/peers.ts';
 import type { MessageContext, ReadMessage } from './peers/shard-messages.ts';
 import type { ShardRunner } from './shard-runner.ts';
 import type { ShardTime } from './shard-time.ts';
+import { StallWatch } from './stall-watch.ts';
 import { SuspensionWatch } from './suspension-watch.ts';
 
 export interface PeerNetworkOptions {
@@ -100,6 +101,7 @@ export class PeerNetwork implements Disposable {
   /** When this node last sent heartbeats. */
   #lastBeatMs = Number.NEGATIVE_INFINITY;
   readonly #suspension: SuspensionWatch;
+  readonly #stalls: StallWatch;
   #leaving = false;
   #isDiskFailing = false;
   #closed = false;
@@ -109,6 +111,13 @@ export class PeerNetwork implements Disposable {
     this.#options = options;
     this.#promiseMs = options.promiseMs;
     this.#suspension = new SuspensionWatch({ monotonicMs: () => scheduler.nowMs(), wallMs });
+    this.#stalls = new StallWatch({
+      monotonicMs: () => scheduler.nowMs(),
+      onStall: (stall) => {
+        this.#peers.excuseSilence(stall.forMs);
+        for (const { core } of options.runners) core.recordStall(stall);
+      },
+    });
     this.#peers = new Peers({
       self,
       transport,
@@ -125,6 +134,11 @@ export class PeerNetwork implements Disposable {
       onClosed: (connection) => this.forwarding?.onClosed(connection),
       unsentBytesMax: options.peerBytesMax / 2,
     });
+  }
+
+  /** Returns monotonic milliseconds. The cores know every stall until then. */
+  nowMs(): number {
+    return this.#stalls.nowMs();
   }
 
   /** Bytes of unsent and incomplete frames of all connections. */
@@ -393,7 +407,7 @@ export class PeerNetwork implements Disposable {
     for (const runner of runners) runner.checkMemory();
     let dueMs = Number.POSITIVE_INFINITY;
     for (const [connection, beats] of this.#heartbeats) {
-      const nowMs = scheduler.nowMs();
+      const nowMs = this.nowMs();
       const silentMs = nowMs - connection.lastReceivedMs;
       if (beats.dueMs <= nowMs && silentMs >= this.#promiseMs * coreLimits.silencePromises) {
         beats.skipHeartbeat(nowMs);
@@ -411,25 +425,14 @@ export class PeerNetwork implements Disposable {
   }
 
   #scheduleHeartbeats(dueMs: number): void {
-    const { scheduler } = this.#options;
+    const waitMs = this.#stalls.expectHeartbeats(Math.min(dueMs, this.#beatAtMs));
     if (dueMs >= this.#beatAtMs || this.#closed) return;
     this.#cancelBeat();
     this.#beatAtMs = dueMs;
-    const nowMs = scheduler.nowMs();
-    const expectedMs = Math.max(dueMs, nowMs);
-    this.#cancelBeat = scheduler.after(expectedMs - nowMs, () => {
+    this.#cancelBeat = this.#options.scheduler.after(waitMs, () => {
       this.#beatAtMs = Number.POSITIVE_INFINITY;
-      this.#lastBeatMs = scheduler.nowMs();
-      this.#checkStalled(this.#lastBeatMs - expectedMs);
       this.#sendHeartbeats();
     });
-  }
-
-  /** A late heartbeat shows that this node got no processor time. */
-  #checkStalled(forMs: number): void {
-    if (forMs < limits.stalledMs) return;
-    this.#peers.excuseSilence(forMs);
-    this.#sendInputToAll({ kind: 'stalled', forMs });
   }
 
   /**

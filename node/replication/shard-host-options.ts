@@ -12,7 +12,7 @@ import type { ReplicationMemory } from './replication-memory.ts';
 import type { BatchInFlight } from './shard-batches.ts';
 import type { ClusterIdentity } from './shard-lease.ts';
 import type { ShardReport } from './shard-reports.ts';
-import type { ShardEngine } from './shard-runner.ts';
+import type { ShardEngine } from './shard-runner-options.ts';
 
 export interface ShardHostOptions extends ClusterIdentity {
   /** `demo-0/<incarnation>` of this process. */

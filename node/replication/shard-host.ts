@@ -16,7 +16,7 @@ import { Departure } from './departure.ts';
 import { redirectDuring } from './early-redirects.ts';
 import { FollowerMemory } from './follower-memory.ts';
 import { GatheredShards } from './gathered-shards.ts';
-import { HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
+import { type HandOverOrder, HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
 import { LeaseRequests } from './lease-requests.ts';
 import { limits } from './limits.ts';
 import { MemoryReserve } from './memory-reserve.ts';
@@ -33,13 +33,6 @@ import { ShardSplits } from './shard-splits.ts';
 import { Wakes } from './shard-wakes.ts';
 import { SharedNodes } from './shared-nodes.ts';
 import { StoreProbe } from './store-probe.ts';
-
-/** A request to make `node` the leader. `withinMs`: the hand-over must begin within this time. */
-export interface HandOverOrder {
-  readonly shard: number;
-  readonly node: string;
-  readonly withinMs: number;
-}
 
 export class ShardHost implements AsyncDisposable {
   readonly #options: ShardHostOptions;
@@ -177,6 +170,7 @@ export class ShardHost implements AsyncDisposable {
         engine,
         leases,
         scheduler,
+        stepClock: this.#network ?? scheduler,
         wakes: this.#wakes,
         wallMs,
         pace,

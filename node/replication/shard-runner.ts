@@ -6,17 +6,11 @@
  * inputs wait.
  */
 
-import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { LeaseEvent } from '@r-db/leases/lease-store.ts';
 import { messageOf } from '@r-db/leases/lease-store-error.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
-import type { Engine } from '../engine/types.ts';
-import {
-  ControlBlockPublisher,
-  type ControlBlockPublisherOptions,
-} from './control-block-publisher.ts';
+import { ControlBlockPublisher } from './control-block-publisher.ts';
 import type { CopyState, Unreadable } from './copy-reader.ts';
-import type { CoreOptions } from './core/core-state.ts';
 import type { Freshness } from './core/heartbeats.ts';
 import type { Incarnation } from './core/identity.ts';
 import type {
@@ -28,68 +22,17 @@ import type {
   TotalLoss,
 } from './core/inputs-and-effects.ts';
 import type { Position } from './core/position.ts';
-import type { ShardMessage } from './core/replica-messages.ts';
-import type { SessionMemory } from './core/session-memory.ts';
 import type { Sessions } from './core/session-table.ts';
 import { ShardCore } from './core/shard-core.ts';
-import type { CutPace } from './cut-pace.ts';
-import type { FollowerMemory } from './follower-memory.ts';
-import type { LeaseRequests } from './lease-requests.ts';
 import { limits } from './limits.ts';
-import type { MemoryEngine, MemoryReserve } from './memory-reserve.ts';
-import { ReplicaData, type ReplicaEngine } from './replica-data.ts';
-import type { LoadedLog, ReplicaVolume, RewriteStep } from './replica-volume.ts';
-import { ShardBatches, type ShardBatchesOptions } from './shard-batches.ts';
-import type { Wakes } from './shard-wakes.ts';
+import { ReplicaData } from './replica-data.ts';
+import type { LoadedLog, RewriteStep } from './replica-volume.ts';
+import { ShardBatches } from './shard-batches.ts';
+import type { ShardRunnerOptions } from './shard-runner-options.ts';
 import { StoredReplica } from './stored-replica.ts';
 
-export type ShardEngine = Pick<
-  Engine,
-  | 'publish'
-  | 'setRedirect'
-  | 'setReplicated'
-  | 'seal'
-  | 'splitShard'
-  | 'cellsOf'
-  | 'limitContentFormat'
-> &
-  ReplicaEngine &
-  MemoryEngine;
-
 type SlotsReceived = Extract<Input, { kind: 'slots-received' }>;
-export type SplitEffect = Extract<Effect, { kind: 'split' }>;
 type CreateEffect = Extract<Effect, { kind: 'create-data' }>;
-
-export interface ShardRunnerOptions extends ShardBatchesOptions, ControlBlockPublisherOptions {
-  readonly core: CoreOptions;
-  readonly engine: ShardEngine;
-  readonly leases: LeaseRequests;
-  readonly scheduler: Scheduler;
-  readonly wakes: Pick<Wakes, 'setWake'>;
-  readonly reserve: MemoryReserve;
-  readonly sessionMemory: SessionMemory;
-  readonly followerMemory: Pick<FollowerMemory, 'least' | 'fits'>;
-  /** Stores the copies of this node. Undefined: they exist only in memory. */
-  readonly volume?: ReplicaVolume | undefined;
-  /** Shared by all snapshots of a node. */
-  readonly pace: Pick<CutPace, 'schedule' | 'hold' | 'release'>;
-  readonly send: (to: Incarnation, shard: number, message: ShardMessage) => void;
-  /** Gathered writes could not be sealed yet. */
-  readonly onUnsealed: (runner: ShardRunner) => void;
-  /** A peer has sent a message about this shard that can't be correct. */
-  readonly onAccused: (peer: Incarnation, message: string) => void;
-  /** Returns false until the slots of the shard are known. */
-  readonly mayCreateCopy: () => boolean;
-  /** Gives slots of this shard to another one. Returns false if the engine is busy. */
-  readonly onSplit: (runner: ShardRunner, split: SplitEffect) => boolean;
-  /** An invariant is violated. */
-  readonly onFault: (fault: unknown) => void;
-  /**
-   * Called after every change of the core, except changes of its log. All earlier effects have
-   * begun.
-   */
-  readonly onChange: (runner: ShardRunner, events: readonly CoreEvent[]) => void;
-}
 
 /**
  * These effects run in slices, one per event-loop turn. Other effects wait only for another thread.
@@ -265,7 +208,7 @@ export class ShardRunner {
 
   /** Returns whether the step had no effects. */
   #step(input: Input): boolean {
-    this.#effects = this.core.step(input, this.#options.scheduler.nowMs());
+    this.#effects = this.core.step(input, this.#options.stepClock.nowMs());
     this.#next = 0;
     return this.#effects.length === 0;
   }

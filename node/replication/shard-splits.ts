@@ -13,7 +13,8 @@ import type { ShardLease } from './core/lease.ts';
 import { start } from './core/position.ts';
 import type { BreakableRule } from './core/rules.ts';
 import { type AppliedSplit, encodeSplit } from './core/split-entry.ts';
-import type { ShardEngine, ShardRunner, SplitEffect } from './shard-runner.ts';
+import type { ShardRunner } from './shard-runner.ts';
+import type { ShardEngine, SplitEffect } from './shard-runner-options.ts';
 
 export interface ShardSplitsOptions {
   readonly engine: Pick<ShardEngine, 'splitShard' | 'cellsOf'>;

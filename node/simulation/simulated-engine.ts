@@ -4,7 +4,7 @@
  */
 
 import type { CellRange, Gathered, SealedBatch, Serving, SnapshotCut } from '../engine/types.ts';
-import type { ShardEngine } from '../replication/shard-runner.ts';
+import type { ShardEngine } from '../replication/shard-runner-options.ts';
 import { type Change, copyVersionOf, decodeChanges, encodeChanges } from './change-codec.ts';
 import { cellOfKey, firstCellOf } from './simulated-cells.ts';
 

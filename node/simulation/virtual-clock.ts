@@ -51,12 +51,18 @@ export class VirtualClock {
       next = this.#heap[0]
     ) {
       this.#pop();
-      this.#nowMs = next.atMs;
+      this.#nowMs = Math.max(this.#nowMs, next.atMs);
       next.run();
       for (; this.#reactionSteps > 0; this.#reactionSteps--) await undefined;
     }
-    this.#nowMs = untilMs;
+    this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
+
+  /** Lets time pass in which no event runs. The events of that time are late. */
+  skipTime(forMs: number): void {
+    this.#nowMs += forMs;
+  }
+
   #push(event: Event): void {
     const heap = this.#heap;
     let at = heap.length;

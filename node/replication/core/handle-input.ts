@@ -20,7 +20,6 @@ import type { Input } from './inputs-and-effects.ts';
 import { limits } from './limits.ts';
 import { receiveSlots } from './planned-shard.ts';
 import { start } from './position.ts';
-import { excuseSilence } from './processor-stalls.ts';
 import { discardPromises, recordPromise } from './promises.ts';
 import { appendBatch } from './replicate.ts';
 import { beginShutdown, countForbiddenAnswers, countMissingLeases } from './shutdown.ts';
@@ -108,9 +107,6 @@ function handleRareInput(state: State, input: RareInput): void {
     case 'store-answers':
       reads.succeeded();
       writes.succeeded();
-      break;
-    case 'stalled':
-      excuseSilence(state, input.forMs);
       break;
     case 'suspended':
       discardPromises(state);

@@ -132,11 +132,6 @@ export type Input =
    */
   | { readonly kind: 'suspended' }
   /**
-   * This node got no processor time for `forMs` milliseconds. It has since read the messages that
-   * arrived in that time.
-   */
-  | { readonly kind: 'stalled'; readonly forMs: number }
-  /**
    * A user or the operator wants this member to lead. The core answers with the event
    * `hand-over-begun` or `hand-over-refused`, after `withinMs` at the latest.
    */

@@ -10,11 +10,18 @@
 import { promiseMs, type State } from './core-state.ts';
 import { limits } from './limits.ts';
 
-/** Subtracts `forMs` from the silence of all others. */
-export function excuseSilence(state: State, forMs: number): void {
+/** A time without processor time, in monotonic milliseconds. It has lasted `forMs`, until `nowMs`. */
+export interface Stall {
+  readonly forMs: number;
+  readonly nowMs: number;
+}
+
+/** Subtracts a stall from the silence of all others. */
+export function excuseSilence(state: State, { forMs, nowMs }: Stall): void {
+  state.needsAllRules = true;
   state.stalledMs += forMs;
   for (const progress of state.leadership?.progress.values() ?? []) {
-    progress.lastMessageAtMs = Math.min(state.nowMs, progress.lastMessageAtMs + forMs);
+    progress.lastMessageAtMs = Math.min(nowMs, progress.lastMessageAtMs + forMs);
   }
 }
 

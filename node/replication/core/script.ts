@@ -237,7 +237,8 @@ class ScriptRun {
       case 'policy':
         return { kind, totalLoss: words[0] === 'Hold' ? 'Hold' : 'Reset' };
       case 'stalled':
-        return { kind, forMs: Number(words[0]) };
+        this.#core?.recordStall({ forMs: Number(words[0]), nowMs: this.#nowMs });
+        return { kind: 'tick' };
       case 'writes-stopped':
       case 'data-created':
       case 'data-dropped':

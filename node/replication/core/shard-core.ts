@@ -134,6 +134,7 @@ import type { Cause } from './lease.ts';
 import { LogMemory } from './log-memory.ts';
 import { preparation } from './planned-shard.ts';
 import type { LogEntry, Position } from './position.ts';
+import { excuseSilence, type Stall } from './processor-stalls.ts';
 import { givePromise } from './promises.ts';
 import { Log } from './replica-log.ts';
 import type { LedShard } from './replica-messages.ts';
@@ -249,6 +250,14 @@ export class ShardCore {
    */
   givePromise(row: LedShard, from: Incarnation, untilMs: number): Refused | undefined {
     return givePromise(this.#state, row, { from, untilMs });
+  }
+
+  /**
+   * This node got no processor time. Call this between steps, before any step with a later time. The
+   * shell has nothing to carry out afterwards, because a stall only postpones decisions.
+   */
+  recordStall(stall: Stall): void {
+    excuseSilence(this.#state, stall);
   }
 
   /** The leadership that this node's heartbeats must name. The shell reads it after each step. */

@@ -118,7 +118,6 @@ export function countForbiddenAnswers(state: State, input: Input): void {
     case 'cut':
     case 'cut-installed':
     case 'suspended':
-    case 'stalled':
     case 'hand-over':
     case 'child':
     case 'parent':

@@ -339,14 +339,15 @@ export class Peers implements Disposable {
    */
   #closeSilent(dueMs = this.#options.scheduler.nowMs()): void {
     const { scheduler, promiseMs } = this.#options;
+    const nowMs = scheduler.nowMs();
     // If this timer is late, this node could not read, and its peers may have been busy too.
-    this.excuseSilence(scheduler.nowMs() - dueMs);
-    const silentSinceMs = scheduler.nowMs() - promiseMs() * limits.silencePromises;
+    this.excuseSilence(nowMs - dueMs);
+    const silentSinceMs = nowMs - promiseMs() * limits.silencePromises;
     for (const { up } of this.#nodes.values()) {
       if (up !== undefined && up.lastReceivedMs < silentSinceMs) up.close();
     }
     const waitMs = promiseMs() / 4;
-    const nextMs = scheduler.nowMs() + waitMs;
+    const nextMs = nowMs + waitMs;
     this.#cancelTimer = scheduler.after(waitMs, () => this.#closeSilent(nextMs));
   }
 }

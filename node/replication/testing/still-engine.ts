@@ -1,6 +1,6 @@
 /** An engine for hosts whose shards are never written. It can only create and drop copies. */
 
-import type { ShardEngine } from '../shard-runner.ts';
+import type { ShardEngine } from '../shard-runner-options.ts';
 
 export function stillEngine(
   given: Pick<ShardEngine, 'publish'> & Partial<ShardEngine>,
