@@ -1,5 +1,6 @@
 /** An idle cluster puts almost no load on the API server. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { limits } from '@r-db/operator/limits.ts';
 import { expect } from 'chai';
 import { before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
@@ -9,8 +10,8 @@ import { operatorUser, serviceAccountUser } from '../support/operator.ts';
 
 /** This is long enough for each node to renew its Lease (every 20 s). */
 const idleMs = 25_000;
-const quietMs = 12_000;
-const settledMs = 40_000;
+const quietMs = limits.figuresEveryMs + limits.figuresTimeoutMs;
+const settledMs = 4 * quietMs;
 
 describe('an idle cluster', function idle() {
   this.timeout(2 * 60_000);
@@ -36,10 +37,7 @@ describe('an idle cluster', function idle() {
   });
 });
 
-/**
- * Figures in the status are written at most every 10 s. So the last ones of a new cluster come
- * late.
- */
+/** The operator reads the figures of the status in intervals. So the last ones come late. */
 async function settled(operator: string): Promise<void> {
   let quietSince = { position: auditPosition(), ms: performance.now() };
   await waitUntil('the operator has written its last status', settledMs, () => {
