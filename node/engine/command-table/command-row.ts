@@ -184,7 +184,9 @@ const splitWords = (text: string): string[] => text.split(' ').filter((word) => 
 
 function commandFlag(word: string): CommandFlag {
   const flag = commandFlags.find((known) => known === word);
-  if (flag === undefined) throw new Error(`command table: there is no flag ${word}`);
+  if (flag === undefined) {
+    throw new Error(`command table: there is no flag ${word}: use ${commandFlags.join(', ')}`);
+  }
   return flag;
 }
 
