@@ -119,3 +119,46 @@ describe('huge decimal numbers in a transaction', () => {
     }
   });
 });
+
+describe('a command that repeats a search for each element or key', () => {
+  it('is refused if SORT would read long options for many elements', () => {
+    const harness = makeHarness();
+    run(harness, ['RPUSH', 'list', ...Array<string>(2_000).fill('1')]);
+    const long = `{list}${'a'.repeat(10_000)}`;
+    for (const options of [
+      ['GET', long],
+      ['GET', long.padEnd(2 ** 16, 'a')],
+      ['BY', `${long}*`],
+      [...Array<string>(1_000).fill('ASC'), 'GET', '#'],
+    ]) {
+      expect(run(harness, ['SORT_RO', 'list', ...options])).to.match(/^-ERR SORT may/);
+    }
+    const usual = `{list}${'a'.repeat(1_000)}*`;
+    expect(run(harness, ['SORT_RO', 'list', 'BY', usual])).to.match(/^\*2000\r/);
+  });
+
+  const readRepeated = (times: number, id: string): string[] => [
+    ...'XREADGROUP GROUP g c COUNT 8 STREAMS'.split(' '),
+    ...Array<string>(times).fill('x'),
+    ...Array<string>(times).fill(id),
+  ];
+
+  it('is refused if XREADGROUP would search large groups very often', () => {
+    const harness = makeHarness();
+    for (let index = 0; index < 90; index++) {
+      run(harness, ['XGROUP', 'CREATE', 'x', `${index}`.padStart(10_000, 'a'), '0', 'MKSTREAM']);
+    }
+    run(harness, ['XGROUP', 'CREATE', 'x', 'g', '0']);
+    expect(run(harness, readRepeated(30, '>'))).to.equal('*-1\r\n');
+    expect(run(harness, readRepeated(100, '>'))).to.match(/^-ERR the groups of the streams/);
+    expect(runRepeated(harness, readRepeated(30, '>'), 20)).to.match(/^-ERR a transaction may/);
+  });
+
+  it('changes nothing if the groups become too large during XREADGROUP', () => {
+    const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+    for (let index = 0; index < 8_000; index++) run(harness, ['XADD', 'x', '*', 'f', 'v']);
+    run(harness, ['XGROUP', 'CREATE', 'x', 'g', '0']);
+    expect(run(harness, readRepeated(1_000, '>'))).to.match(/^-ERR the groups of the streams/);
+    expect(run(harness, ['XPENDING', 'x', 'g'])).to.match(/^\*4\r\n:0\r\n/);
+  });
+});

@@ -202,6 +202,8 @@ export const engineLimits = {
   scoreOperationElementsMax: 16_384,
   /** The length of these members together. Hashing them takes about 10 ms. */
   combinedBytesMax: 33_554_432,
+  /** Consumer groups of all streams of one XREADGROUP. Searching and copying them takes about 20 ms. */
+  readGroupsBytesMax: 33_554_432,
   /** Members that GEOSEARCH and its relatives find in an area. With all details, this takes 5 ms. */
   placesFoundMax: 8192,
   /** Members that they compare with the area. Few of them are outside, unless very many are near its edge. */
@@ -210,7 +212,7 @@ export const engineLimits = {
   sortedElementsMax: 8192,
   /** Values of other keys that SORT reads for its patterns. Each takes up to 1 µs, because it is far away in memory. */
   sortedLookupsMax: 2048,
-  /** Texts that SORT compares or returns. */
+  /** Texts that SORT compares or returns. Also its patterns, which it reads again for each element. */
   sortedBytesMax: 4_194_304,
   /** Work to parse the numbers of SORT, which takes about 8 ms. Only very long or huge numbers count. */
   sortedWorkMax: 16_384,

@@ -6,7 +6,7 @@ describe('a command that fails after much work', () => {
   let harness: Harness;
 
   before(() => {
-    harness = makeHarness({ shards: 1, budgetBytes: 60 * 2 ** 20 });
+    harness = makeHarness({ shards: 1, budgetBytes: 200 << 20, reservedBytes: 256 << 20 });
     const { keptMessages } = harness.engine;
     keptMessages.countReceivers = () => {
       keptMessages.work += 2_000;
@@ -20,6 +20,8 @@ describe('a command that fails after much work', () => {
       run(harness, ['SADD', 's', ...members]);
       run(harness, ['ZADD', 'z', ...scored]);
       run(harness, ['RPUSH', '{w}list', '1']);
+      run(harness, ['RPUSH', 'long', 'x'.repeat(17_000)]);
+      for (const last of 'ab') run(harness, ['ZADD', 'wide', '0', `${index}`.padEnd(9_000, last)]);
     }
     run(harness, ['SET', '{w}1', 'v'.repeat(5_000)]);
     run(harness, ['SET', '{x}text', 'v']);
@@ -35,6 +37,9 @@ describe('a command that fails after much work', () => {
     'SUNION s s',
     'ZUNION 2 z z',
     'ZPOPMIN z 10000',
+    'ZRANGE wide 0 -1',
+    'LRANGE long 0 -1',
+    'LPOP long 1000',
     'SORT_RO {w}list BY {w}* ALPHA',
   ]) {
     it(`counts towards the limit of its transaction: ${line}`, () => {

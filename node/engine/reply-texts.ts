@@ -142,7 +142,7 @@ export const messages = {
   INVALID_CURSOR: '-ERR invalid cursor\r\n',
   LONG_PATTERN: '-ERR the pattern would take too long: use a shorter one, or a smaller COUNT\r\n',
   LONG_OPERATION: `-ERR the combined sets may have at most ${engineLimits.setOperationElementsMax} members, with ${engineLimits.combinedBytesMax} bytes: combine fewer\r\n`,
-  LONG_SORT: `-ERR SORT may order and return at most ${engineLimits.sortedElementsMax} elements, with ${engineLimits.sortedBytesMax} bytes, and read ${engineLimits.sortedLookupsMax} other values: sort fewer\r\n`,
+  LONG_SORT: `-ERR SORT may order and return at most ${engineLimits.sortedElementsMax} elements, with ${engineLimits.sortedBytesMax} bytes, and read ${engineLimits.sortedLookupsMax} other values: sort fewer, or use shorter patterns\r\n`,
   NOT_A_WEIGHT: "-ERR One or more scores can't be converted into double\r\n",
   KEY_COUNT_LOW: '-ERR numkeys should be greater than 0\r\n',
   KEY_COUNT_HIGH: "-ERR Number of keys can't be greater than number of args\r\n",
@@ -209,6 +209,9 @@ export const messages = {
   INTERVAL_END: '-ERR invalid end ID for the interval\r\n',
   LONG_STREAM: `-ERR a stream may have at most ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} entries with ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentBytesMax} bytes, and ${engineLimits.collectionBytesMax} bytes for an entry or for all groups: trim it with MAXLEN or MINID, and acknowledge its entries\r\n`,
   LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} fields and values: use a smaller COUNT\r\n`,
+  LONG_XREADGROUP: `-ERR the groups of the streams may have at most ${engineLimits.readGroupsBytesMax} bytes together: read fewer streams\r\n`,
+  REPEATED_STREAM:
+    '-ERR the reply is too long for a key that is repeated: name each stream once\r\n',
   LONG_XREAD: '-ERR the keys of an XREAD that waits are too long: read fewer streams\r\n',
   UNBALANCED_STREAMS:
     "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.\r\n",

@@ -276,6 +276,17 @@ describe('consumer groups', () => {
     expectNoLeak(harness);
   });
 
+  it('stay unchanged if a repeated key of XREADGROUP needs more room than was measured', () => {
+    const own = makeHarness();
+    const values = ['v', 'v'.repeat(2_000), 'v', 'v'.repeat(1_000_000)];
+    for (const value of values) run(own, ['XADD', 'x', '*', 'f', value]);
+    run(own, ['XGROUP', 'CREATE', 'x', 'g', '0']);
+    const readTwice = () => run(own, 'XREADGROUP GROUP g c COUNT 1 STREAMS x x > >'.split(' '));
+    expect(readTwice()).to.include(values[1]);
+    expect(readTwice()).to.match(/^-ERR .* name each stream once/);
+    expect(run(own, ['XPENDING', 'x', 'g'])).to.match(/^\*4\r\n:2\r\n/);
+  });
+
   it('can be read twice by one XREADGROUP', () => {
     const harness = makeHarness({ shards: 1 });
     const ask = (line: string) => run(harness, line.split(' '));

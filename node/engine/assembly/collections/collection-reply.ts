@@ -60,6 +60,16 @@ export function beginReply(thread: Thread, bytes: u64): i32 {
   return PROCEED;
 }
 
+/** Counts the work of measuring a reply that is too long. Each long element is in another page. */
+export function countRefusedReply(thread: Thread, elements: u32, bytes: u64): void {
+  thread.work += (elements >> 4) + <u32>(bytes >> 13);
+}
+
+/** Returns how many bytes the reply that began at `start` can have. Call this directly after `beginReply(bytes)`. */
+export function roomOfReply(thread: Thread, start: usize, bytes: u64): u64 {
+  return hasBuffer(thread, start) ? bytes : <u64>(thread.outLimit - start) - REPLY_SLACK;
+}
+
 /** Whether the reply that began at `start` is in a buffer of its own. */
 // @ts-ignore: decorator
 @inline

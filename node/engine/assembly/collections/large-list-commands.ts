@@ -15,7 +15,7 @@ import { expiryOrNone } from '../twin/record';
 import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { failLongCollection, failLongList, makeLarge, pageFits, storeHead, Target } from './collection-access';
-import { beginReply, replyArrayHeader, replyBytesOfItem, replyItem } from './collection-reply';
+import { beginReply, countRefusedReply, replyArrayHeader, replyBytesOfItem, replyItem } from './collection-reply';
 import { resolveItem } from './far-items';
 import { encodeArguments, freeItems, freeList, takeList } from './item-table';
 import {
@@ -134,7 +134,9 @@ export function beginElements(thread: Thread, target: Target, first: u32, count:
     bytes += replyBytesOfItem(resolveItem(target.collection, at));
     if (left > 1) at = nextElement(list, at);
   }
-  return bytes > LISTED_BYTES_MAX && count > 1 ? failLongList(thread) : beginReply(thread, bytes + more);
+  if (bytes <= LISTED_BYTES_MAX || count == 1) return beginReply(thread, bytes + more);
+  countRefusedReply(thread, count, bytes);
+  return failLongList(thread);
 }
 
 /** Replies with elements. */

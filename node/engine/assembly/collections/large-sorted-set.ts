@@ -25,7 +25,7 @@ import { changeMembers } from './change-members';
 import { findEntries } from './change-pages';
 import { changeElements, fillTree } from './change-sorted-tree';
 import { buildPage, storeHead, storePageWithExpiry, Target } from './collection-access';
-import { replyBytesOfItem, replyMember } from './collection-reply';
+import { countRefusedReply, replyBytesOfItem, replyMember } from './collection-reply';
 import { cutElements } from './cut-order-tree';
 import { balancePages, selectPageOf, spreadElements } from './hash-pages';
 import { encodeArguments, entryAt, freeItems, freeList, freeTable, takeList } from './item-table';
@@ -201,8 +201,7 @@ export function canReplyRanks(thread: Thread, target: Target, first: u32, count:
   }
   thread.number = <i64>bytes;
   if (bytes <= LISTED_BYTES_MAX) return true;
-  // No reply follows that would count this walk.
-  thread.work += count >> 4;
+  countRefusedReply(thread, count, bytes);
   return false;
 }
 

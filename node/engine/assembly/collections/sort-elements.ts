@@ -79,7 +79,9 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
   const isLong = outputs > SORTED_ELEMENTS_MAX || (!sorter.isUnsorted && count > SORTED_ELEMENTS_MAX) || !canList(target, width);
   const weights: u64 = sorter.by != 0 && !sorter.isUnsorted ? count : 0;
   const lookups = weights + (sorter.gets == 0 ? 0 : outputs);
-  if (isLong || lookups > SORTED_LOOKUPS_MAX) return failLongSort(thread);
+  const optionBytes = max<u64>(weights, sorter.gets == 0 ? 0 : sorter.count) * sorter.optionBytes;
+  if (isLong || lookups > SORTED_LOOKUPS_MAX || optionBytes > SORTED_BYTES_MAX) return failLongSort(thread);
+  thread.work += <u32>(optionBytes >> 10);
   const needsTexts = sorter.isAlpha && !sorter.isUnsorted;
   const textBytes = needsTexts ? bytesOfTexts(thread, shard, side, target, width) : 0;
   thread.work += count;

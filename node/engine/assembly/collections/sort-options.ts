@@ -25,6 +25,8 @@ import { selectPageOf } from './hash-pages';
 import { findElement, itemEnd, textLength, textOf, writeItem } from './page';
 
 const STAR: u32 = 42;
+/** Recognising an option takes as long as searching so many bytes of a pattern. */
+const OPTION_BYTES: u32 = 16;
 
 /** The state of a SORT. */
 @unmanaged
@@ -37,6 +39,8 @@ export class Sorter {
   by: u32;
   /** Number of patterns after GET. */
   gets: u32;
+  /** The length of the options. With BY or GET, they are read again for each element. */
+  optionBytes: u32;
   /** The part that LIMIT selects. Without it, the count is -1. */
   first: i64;
   count: i64;
@@ -70,6 +74,8 @@ export function readSortOptions(thread: Thread, options: Sorter): void {
   options.count = -1;
   for (let index: u32 = 2; index < thread.argc; index++) {
     const word = optionAt(thread, index);
+    options.optionBytes += OPTION_BYTES;
+    if (word == WORD_BY || word == WORD_GET) options.optionBytes += argumentLength(thread, index + 1);
     if (word == WORD_ASC) options.isDescending = 0;
     else if (word == WORD_DESC) options.isDescending = 1;
     else if (word == WORD_ALPHA) options.isAlpha = 1;

@@ -8,18 +8,23 @@ import {
   MESSAGE_GROUP_DOLLAR_LENGTH,
   MESSAGE_IN_XREADGROUP,
   MESSAGE_IN_XREADGROUP_LENGTH,
+  MESSAGE_LONG_XREADGROUP,
+  MESSAGE_LONG_XREADGROUP_LENGTH,
   MESSAGE_MISSING_GROUP,
   MESSAGE_MISSING_GROUP_LENGTH,
   MESSAGE_NO_GROUP,
   MESSAGE_NO_GROUP_LENGTH,
   MESSAGE_OR_GROUP,
   MESSAGE_OR_GROUP_LENGTH,
+  MESSAGE_REPEATED_STREAM,
+  MESSAGE_REPEATED_STREAM_LENGTH,
+  READ_GROUPS_BYTES_MAX,
   STREAM_REPLY_ITEMS_MAX,
 } from '../generated/constants';
 import { numberScratch, Thread } from '../arena-layout';
 import { mayWait, waitForElements } from '../collections/blocking';
 import { openTarget, Target, targetOf } from '../collections/collection-access';
-import { beginReply, endReply, replyArrayHeader, replyMapHeader } from '../collections/collection-reply';
+import { beginReply, dropReply, endReply, replyArrayHeader, replyMapHeader, roomOfReply } from '../collections/collection-reply';
 import {
   cellOfArgument,
   fail,
@@ -71,6 +76,9 @@ const DOLLAR: u32 = 36;
 const GREATER: u32 = 62;
 /** Headers around the entries of a stream. */
 const STREAM_REPLY_BYTES: u32 = 64;
+/** Results of `changeStream`, if a repeated key needs more than was measured before the changes. */
+const NO_ROOM: i32 = -100;
+const LONG_GROUPS: i32 = -101;
 
 export function readGroups(thread: Thread): i32 {
   const parsed = parseRead(thread);
@@ -91,17 +99,20 @@ export function readGroups(thread: Thread): i32 {
     const before = measure.bytes;
     const found = measureStream(thread, shard, cell, index);
     if (found != PROCEED) return abandonMeasure(thread, found);
+    if (measure.groupBytes > READ_GROUPS_BYTES_MAX) return abandonMeasure(thread, failLongGroups(thread));
     // A key can occur twice. Then its new entries are also among those that the consumer must acknowledge.
     if (isLetter(thread, idOf(thread, index), GREATER)) newBytes += measure.bytes - before;
     else measure.bytes += newBytes;
     if (!isServed(thread, index)) continue;
     served++;
-    measure.bytes += keyBytesOf(argumentLength(thread, index)) + STREAM_REPLY_BYTES;
+    measure.bytes += bytesOfHeaders(thread, index);
   }
   const start = thread.out;
+  let roomBytes: u64 = 0;
   if (served != 0) {
     const room = beginReply(thread, measure.bytes);
     if (room != PROCEED) return room;
+    roomBytes = roomOfReply(thread, start, measure.bytes);
     if (isResp3(thread)) replyMapHeader(thread, served);
     else replyArrayHeader(thread, served);
   }
@@ -112,12 +123,12 @@ export function readGroups(thread: Thread): i32 {
   let replied: u32 = 0;
   for (let index = first; index < end; index++) {
     const from = thread.out;
-    const changed = changeStream(thread, shard, cell, index);
+    const changed = changeStream(thread, shard, cell, index, replied < served ? roomBytes - <u64>(from - content) : 0);
     if (thread.out != from) replied++;
     if (changed == PROCEED) continue;
     rollbackEntries(thread, shard, entries);
     shard.sequence = sequence;
-    return failDraft(thread, start, changed);
+    return failChange(thread, start, changed);
   }
   if (replied != served) correctHeader(thread, content, served, replied);
   if (served != 0) return endReply(thread, start);
@@ -127,6 +138,22 @@ export function readGroups(thread: Thread): i32 {
   }
   replyNullArray(thread);
   return PROCEED;
+}
+
+/** Replaces the reply that began at `start` by the error for a result of `changeStream`. */
+function failChange(thread: Thread, start: usize, result: i32): i32 {
+  if (result != NO_ROOM && result != LONG_GROUPS) return failDraft(thread, start, result);
+  dropReply(thread, start);
+  if (result == LONG_GROUPS) return failLongGroups(thread);
+  return abandonMeasure(thread, fail(thread, MESSAGE_REPEATED_STREAM, MESSAGE_REPEATED_STREAM_LENGTH));
+}
+
+function failLongGroups(thread: Thread): i32 {
+  return fail(thread, MESSAGE_LONG_XREADGROUP, MESSAGE_LONG_XREADGROUP_LENGTH);
+}
+
+function bytesOfHeaders(thread: Thread, index: u32): u32 {
+  return keyBytesOf(argumentLength(thread, index)) + STREAM_REPLY_BYTES;
 }
 
 /** Corrects the number of streams in front of a reply, because a key that occurs twice has new entries only once. */
@@ -170,6 +197,7 @@ function measureStream(thread: Thread, shard: Shard, cell: Cell, index: u32): i3
   const hasMore = increaseId(from);
   const measure = measureOf(thread);
   measure.entries = 0;
+  measure.groupBytes += headAt(target.end).groupBytes;
   const cursor = cursorOf(thread);
   openCursor(cursor, target);
   if (!hasMore) return PROCEED;
@@ -215,13 +243,17 @@ function measureHistory(thread: Thread, group: Group, from: StreamId): void {
   }
 }
 
-/** Appends the entries of a stream, and notes that the consumer has received them. */
-function changeStream(thread: Thread, shard: Shard, cell: Cell, index: u32): i32 {
+/** Appends the entries of a stream, and notes that the consumer has received them. The reply has `roomBytes` left. */
+function changeStream(thread: Thread, shard: Shard, cell: Cell, index: u32, roomBytes: u64): i32 {
   const options = readOptionsOf(thread);
   const target = targetOf(thread);
+  const measure = measureOf(thread);
+  measure.bytes = bytesOfHeaders(thread, index);
   const found = measureStream(thread, shard, cell, index);
   if (found != PROCEED) return found;
-  const entries = measureOf(thread).entries;
+  if (measure.groupBytes > READ_GROUPS_BYTES_MAX) return LONG_GROUPS;
+  if (isServed(thread, index) && measure.bytes > roomBytes) return NO_ROOM;
+  const entries = measure.entries;
   const isNews = isLetter(thread, idOf(thread, index), GREATER);
   const group = findGroup(thread, target, options.group);
   const known = findConsumer(thread, group, options.group + 1);

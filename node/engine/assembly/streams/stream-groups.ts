@@ -22,7 +22,7 @@ import { argumentAt, argumentLength } from '../commands/names';
 import { equalBytes } from '../memory/bytes';
 import { keyBytesOf } from '../memory/key-length';
 import { replyText } from '../resp/write-reply';
-import { groupsAt, HEAD_BYTES, StreamHead } from './stream-entries';
+import { groupsAt, HEAD_BYTES, headAt, StreamHead } from './stream-entries';
 import { isLower, StreamId } from './stream-id';
 
 @unmanaged
@@ -107,6 +107,8 @@ export function findGroup(thread: Thread, target: Target, index: u32): Group {
   const name = argumentAt(thread, index);
   const length = argumentLength(thread, index);
   const at = placeOfGroup(target, name, length);
+  // This includes one walk through the consumers or the pending entries of the group.
+  if (at != 0) thread.work += headAt(target.end).groupBytes >> 14;
   if (at == 0 || at == target.end - HEAD_BYTES) return changetype<Group>(<usize>0);
   const group = changetype<Group>(at);
   const isFound = group.nameBytes == length && equalBytes(at + GROUP_BYTES, name, length);

@@ -19,6 +19,8 @@ export class Measure {
   entries: u32;
   /** The last range has more entries than a reply can contain. */
   isLong: u32;
+  /** The groups that XREADGROUP has searched. */
+  groupBytes: u32;
 }
 
 // @ts-ignore: decorator
