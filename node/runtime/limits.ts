@@ -104,6 +104,8 @@ export const serverLimits = {
   /** Transactions above `queuedShortBytes` get only this part, so that short ones still have room. */
   queuedLongHeapShare: 3 / 8,
   queuedShortBytes: 64 * kibibyte,
+  /** The JavaScript objects of a queued command. Smaller: short commands exceed the memory limit. */
+  queuedObjectBytes: 256,
   /** Share of the data budget for their other commands. Small, because EXEC copies them. */
   queuedArenaShare: 1 / 16,
   /** These commands share blocks of at least this length. Larger: fewer transactions fit. */

@@ -134,7 +134,7 @@ export class AnyTransaction {
   #addSource(row: CommandRow, reader: CommandReader): Uint8Array | undefined {
     const { scripts, database } = this.#options;
     rememberScript(scripts, row, reader);
-    if (!row.name.startsWith('EVALSHA')) return undefined;
+    if (this.#isAborted || !row.name.startsWith('EVALSHA')) return undefined;
     const sha = Buffer.from(reader.argument(1).subarray(0, shaLength + 1)).toString('latin1');
     const name = `${reader.routingSlot(row, database)} ${sha}`;
     const source = this.#sources.has(name) ? undefined : scripts.findForwarded(sha);

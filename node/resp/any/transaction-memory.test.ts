@@ -1,5 +1,7 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { ScriptCache } from '../../scripts/script-cache.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
 
@@ -75,6 +77,31 @@ describe('the memory of transactions on the port any', () => {
       expect(heldBytes(served)).to.be.below(10_000);
       expect(await client.command('EXEC').line()).to.match(/^-EXECABORT/);
     }
+  });
+
+  it('counts the objects of short commands', async () => {
+    await using served = await serveAny(2, small);
+    await using client = await connect(served);
+    await client.expect(['MULTI'], '+OK\r\n');
+    const count = 10_000;
+    for (let index = 0; index < count; index++) client.command('GET', 'a');
+    expect(await client.read(count * 9)).to.equal('+QUEUED\r\n'.repeat(count));
+    expect(heldBytes(served)).to.be.above(count * 200);
+    await client.expect(['EXEC'], `*${count}\r\n${'$-1\r\n'.repeat(count)}`);
+  });
+
+  it('gets no scripts after a command was refused', async () => {
+    await using served = await serveAny(2, small);
+    await using client = await connect(served);
+    using stack = new DisposableStack();
+    const searches = mock.method(ScriptCache.prototype, 'findForwarded').mock;
+    stack.defer(() => searches.restore());
+    const queueScript = () => client.expect(['EVALSHA', 'a'.repeat(40), '1', 'a'], '+QUEUED\r\n');
+    await client.expect(['MULTI'], '+OK\r\n');
+    await queueScript();
+    expect(await client.command('GET').line()).to.match(/^-ERR/);
+    await queueScript();
+    expect(searches.callCount()).to.equal(1);
   });
 
   it('also bounds watched keys', async () => {

@@ -10,6 +10,9 @@ const nothing = new Uint8Array(0);
 const noRoom =
   '-BUSY the memory for open transactions is full: try again later, or send a pipeline without MULTI\r\n';
 
+/** In a block, the room for the objects stays unused. So they take their memory from the data, too. */
+const bytesOf = ({ length }: Uint8Array): number => length + serverLimits.queuedObjectBytes;
+
 export class TransactionMemory {
   readonly #allowance: InputAllowance;
   readonly #blocks: Uint8Array[] = [];
@@ -23,24 +26,24 @@ export class TransactionMemory {
 
   /** Returns a copy that is valid until `free`, or the error for the client. */
   storeCommand(command: Uint8Array): Uint8Array | string {
-    const { length } = command;
-    const fits = length <= this.#room.length;
-    if (!fits && this.#allowance.takeQueued('heap', length)) return this.#copyToHeap(command);
-    const room = fits ? this.#room : this.#addBlock(length);
+    const bytes = bytesOf(command);
+    const fits = bytes <= this.#room.length;
+    if (!fits && this.#allowance.takeQueued('heap', bytes)) return this.#copyToHeap(command);
+    const room = fits ? this.#room : this.#addBlock(bytes);
     if (typeof room === 'string') {
       // The reserve comes last. Otherwise the first commands of long transactions would fill it.
       const isShort =
-        this.#blocks.length === 0 && this.#heapBytes + length <= serverLimits.queuedShortBytes;
-      const hasRoom = isShort && this.#allowance.takeQueued('heap', length, true);
+        this.#blocks.length === 0 && this.#heapBytes + bytes <= serverLimits.queuedShortBytes;
+      const hasRoom = isShort && this.#allowance.takeQueued('heap', bytes, true);
       return hasRoom ? this.#copyToHeap(command) : room;
     }
     room.set(command);
-    if (fits || room.length - length > this.#room.length) this.#room = room.subarray(length);
-    return room.subarray(0, length);
+    if (fits || room.length - bytes > this.#room.length) this.#room = room.subarray(bytes);
+    return room.subarray(0, command.length);
   }
 
   #copyToHeap(command: Uint8Array): Uint8Array {
-    this.#heapBytes += command.length;
+    this.#heapBytes += bytesOf(command);
     return Buffer.from(command);
   }
 
