@@ -107,7 +107,6 @@ export interface Services {
   readonly notifications: KeyspaceNotifications;
   readonly thread: number;
   readonly threads: number;
-  readonly budgetBytes: number;
   /** Milliseconds since the Unix epoch. */
   readonly startedMs: number;
   settings(): Settings;

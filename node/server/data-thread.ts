@@ -147,7 +147,6 @@ class DataThread {
       }),
       thread,
       threads,
-      budgetBytes: arena.options.budgetBytes,
       startedMs: start.startedMs,
       settings: () => this.#settings,
       ask,

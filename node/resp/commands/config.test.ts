@@ -4,7 +4,7 @@ import { expectReplies, runCommand, withClient } from '../../server/testing/expe
 
 describe('CONFIG', () => {
   it('returns settings by pattern, with the names of Redis and its own', () =>
-    withClient(async (client) => {
+    withClient(async (client, { engine }) => {
       await runCommand(client, 'HELLO', '3');
       const some = (await runCommand(client, 'CONFIG', 'GET', 'max*', 'RDB_SHARDS')) as Map<
         string,
@@ -12,7 +12,7 @@ describe('CONFIG', () => {
       >;
       expect(Object.fromEntries(some)).to.deep.equal({
         maxclients: '10000',
-        maxmemory: String(64 * 2 ** 20),
+        maxmemory: String(engine.memoryStatistics().budget),
         'maxmemory-policy': 'noeviction',
         RDB_SHARDS: '4',
       });

@@ -25,7 +25,7 @@ function parameters(services: Services): ReadonlyMap<string, string> {
     ['cluster-enabled', 'yes'],
     ['databases', String(engineLimits.databases)],
     ['maxclients', String(settings.connectionsMax)],
-    ['maxmemory', String(services.budgetBytes)],
+    ['maxmemory', String(services.engine.memoryStatistics().budget)],
     ['maxmemory-policy', redisPolicies[settings.whenFull]],
     [eventParameter, services.notifications.eventTypes.current],
     ['port', String(settings.respPort)],

@@ -66,6 +66,8 @@ describe('INFO', () => {
       expect(Number(fields.get('mem_fragmentation_ratio'))).to.be.closeTo(ratio, 0.01);
       expect(fields).to.include.keys('maxmemory', 'total_system_memory', 'mem_clients_normal');
       expect(Number(fields.get('total_net_input_bytes'))).to.be.greaterThan(50);
+      const configured = await runCommand(client, 'CONFIG', 'GET', 'maxmemory');
+      expect(configured).to.deep.equal(['maxmemory', fields.get('maxmemory')]);
     }));
 
   it('shows the memory that a long command has used, for a second', async () => {

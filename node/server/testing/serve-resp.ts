@@ -126,7 +126,6 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       users: new UserDirectory(options.users),
       thread,
       threads,
-      budgetBytes,
       startedMs: Date.now(),
       settings: () => settings,
       ask,
