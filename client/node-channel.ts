@@ -1,4 +1,5 @@
 /** The gRPC connection to one node. */
+import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import {
   type ChannelCredentials,
@@ -11,6 +12,7 @@ import {
 import { BackupClient } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import { ClusterClient, type StatsResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { KeyValueClient } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { parseAddress } from './addresses.ts';
 import {
   connectAttemptMs,
   keepaliveMs,
@@ -54,6 +56,7 @@ export class NodeChannel {
   /** Whether the connection was ever established. */
   wasReady = false;
   readonly #openServices: () => Services;
+  readonly #usesTls: boolean;
   #services: Services;
   /** Since when the connection is wanted and missing, in monotonic milliseconds. */
   #wantedSinceMs: number | undefined;
@@ -61,6 +64,7 @@ export class NodeChannel {
   /** `through`: another node, which leads to this one. Undefined: connects directly. */
   constructor(address: string, access: Access = {}, through?: string) {
     this.address = address;
+    this.#usesTls = access.tls !== undefined;
     this.#openServices = () => openServices(address, access, through);
     this.#services = this.#openServices();
   }
@@ -91,7 +95,8 @@ export class NodeChannel {
       const channel = this.keyValue.getChannel();
       const state = channel.getConnectivityState(false);
       if (state === connectivityState.TRANSIENT_FAILURE) {
-        throw new Error(`${this.address} does not answer as a gRPC server`);
+        const certificate = this.#usesTls ? ' with TLS, or its certificate is not valid' : '';
+        throw new Error(`${this.address} does not answer as a gRPC server${certificate}`);
       }
       if (state === connectivityState.SHUTDOWN) {
         throw new Error(`the connection to ${this.address} is closed`);
@@ -148,9 +153,12 @@ export class NodeChannel {
 
 function openServices(address: string, { login, tls }: Access, through?: string): Services {
   const options = login === undefined ? {} : sendLogin(login);
-  const channelCredentials = tls === undefined ? credentials.createInsecure() : secure(tls);
+  const host = parseAddress(address)?.host ?? address;
+  const channelCredentials = tls === undefined ? credentials.createInsecure() : secure(host, tls);
   const keyValue = new KeyValueClient(through ?? address, channelCredentials, {
     ...channelOptions,
+    // gRPC always sends a server name in TLS, and Node.js 26 refuses an IP address there.
+    ...(isIP(host) > 0 ? { 'grpc.ssl_target_name_override': 'rdb.invalid' } : {}),
     ...(through === undefined ? {} : { 'grpc.http_connect_target': `dns:${address}` }),
     ...options,
   });
@@ -162,9 +170,11 @@ function openServices(address: string, { login, tls }: Access, through?: string)
   };
 }
 
-function secure(tls: TlsOptions): ChannelCredentials {
+function secure(host: string, tls: TlsOptions): ChannelCredentials {
   const context = createSecureContext(secureContextOptionsOf(tls));
-  return credentials.createFromSecureContext(context, { checkServerIdentity: nameCheckOf(tls) });
+  return credentials.createFromSecureContext(context, {
+    checkServerIdentity: (_sentName, certificate) => nameCheckOf(tls)(host, certificate),
+  });
 }
 
 /** Adds the name and the password to each call. */

@@ -1,9 +1,12 @@
 /** Tests TLS with real clients on real nodes, on all ports for clients. */
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { type AddressInfo, isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createServer } from 'node:tls';
 import { connect } from '@r-db/client/mod.ts';
+import { NodeChannel } from '@r-db/client/node-channel.ts';
 import { expect } from 'chai';
 import { Cluster, Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
@@ -54,6 +57,26 @@ describe('TLS of a cluster', function () {
     }
     redis.disconnect();
     await grpc.close();
+  });
+
+  it('checks an IP address, but never sends it as a name, which Node.js 26 refuses', async () => {
+    const { certificate: cert, key } = authority.issue('other');
+    const names: string[] = [];
+    await using server = createServer({
+      ...{ cert, key },
+      SNICallback: (name, callback) => {
+        names.push(name);
+        callback(null);
+      },
+    }).on('secureConnection', (socket) => socket.on('error', () => undefined).resume());
+    // The certificate doesn't contain this address.
+    await once(server.listen(0, '127.0.0.2'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const channel = new NodeChannel(`127.0.0.2:${port}`, { tls: { ca } });
+    const error = await channel.waitUntilReady(30_000).catch(String);
+    channel.close();
+    expect(names.map(isIP)).to.include(0).and.not.include(4);
+    expect(error).to.include('or its certificate is not valid');
   });
 
   it('uses a renewed certificate without a restart', async () => {
