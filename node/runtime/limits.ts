@@ -140,6 +140,13 @@ export const serverLimits = {
   lostNodeMs: 1_000,
   /** Arguments of a command whose keys are tracked one by one. With more, they take too long. */
   trackedArgumentsMax: 1024,
+  /** The length of these keys together. An open transaction keeps their names on the heap. */
+  trackedNamesBytesMax: 256 * kibibyte,
+  /**
+   * Longest channel, prefix or tracked key in a Map. The hash of a longer string is its length in V8.
+   * So each search would compare all names of that length.
+   */
+  hashedNameBytesMax: 16_383,
   /** Prefixes of a client with CLIENT TRACKING BCAST. All of them are compared, which takes about 1 ms. */
   prefixesMax: 256,
   /** Changed keys that one message contains. With more, the client drops its whole cache. */

@@ -89,6 +89,9 @@ function findProblem(
   if (known.length + prefixes.length > serverLimits.prefixesMax) {
     return `ERR a client may have at most ${serverLimits.prefixesMax} prefixes`;
   }
+  if (prefixes.some(({ length }) => length > serverLimits.hashedNameBytesMax)) {
+    return `ERR a prefix may have at most ${serverLimits.hashedNameBytesMax} bytes`;
+  }
   return findOverlap(prefixes, known);
 }
 

@@ -38,8 +38,10 @@ describe('publish/subscribe on one node', () => {
     withClient(async (client, { port }) => {
       await using listener = await RawClient.connect(port);
       await using other = await RawClient.connect(port);
-      listener.command('SUBSCRIBE', 'a'.repeat(100_000));
-      await readReply(listener);
+      for (const first of '0123456') {
+        listener.command('SUBSCRIBE', first.padEnd(16_383, 'a'));
+        await readReply(listener);
+      }
       const replies: unknown[] = [];
       client.command('PUBSUB', 'CHANNELS', `*${'a'.repeat(2000)}b*`);
       const search = readReply(client).then((reply) => replies.push(reply));
@@ -49,6 +51,14 @@ describe('publish/subscribe on one node', () => {
       expect(replies).to.deep.equal(['PONG', []]);
       const tooLong = '-ERR a pattern may have at most 16384 bytes\r\n';
       await client.expect(['PUBSUB', 'CHANNELS', 'a'.repeat(16_385)], tooLong);
+    }));
+
+  it('refuses subscriptions with names that would make each search slow', () =>
+    withClient(async (client) => {
+      for (const command of ['SUBSCRIBE', 'SSUBSCRIBE']) {
+        const reply = await client.command(command, 'a'.repeat(16_384)).line();
+        expect(reply).to.equal('-ERR a channel may have at most 16383 bytes');
+      }
     }));
 
   it('sends messages in order to the clients of all threads', async () => {

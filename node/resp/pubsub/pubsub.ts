@@ -59,8 +59,6 @@ const patternBytesOfCharacter = 5;
 const eventShareMax = 2;
 
 const noMemory = 'OOM this node has no memory for more subscriptions';
-const { patternBytesMax } = serverLimits;
-const longPattern = `ERR a pattern may have at most ${patternBytesMax} bytes`;
 const tooManyPatterns = `ERR the clients of a node may subscribe to ${serverLimits.patternsMax} patterns`;
 
 /** Divides names into parts of at most `subscriptionsSlice`, which are shorter if the names are long. */
@@ -281,12 +279,14 @@ export class PubSub {
     kind: SubscriptionKind,
     names: readonly string[],
   ): Promise<string | undefined> {
+    const isPattern = kind === 'pattern';
+    const bytesMax = isPattern ? serverLimits.patternBytesMax : serverLimits.hashedNameBytesMax;
+    if (names.some(({ length }) => length > bytesMax)) {
+      return `ERR a ${isPattern ? 'pattern' : 'channel'} may have at most ${bytesMax} bytes`;
+    }
     const { client } = subscriber;
     const has = client.subscriptions?.names[kind];
     const added = [...new Set(names)].filter((name) => has?.has(name) !== true);
-    if (kind === 'pattern' && added.some(({ length }) => length > patternBytesMax)) {
-      return longPattern;
-    }
     const bytes = added.reduce((sum, name) => sum + this.#costOf(kind, name), 0);
     if (this.#subscriptionBytes + bytes > this.#options.subscriptionBytesMax) return noMemory;
     const patterns = kind === 'pattern' ? added.length + this.interest.size(kind) : 0;

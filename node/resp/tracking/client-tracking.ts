@@ -17,7 +17,7 @@ export interface TrackingOptions {
   readonly redirect: number;
 }
 
-/** The keys of a command. `many`: there are so many that nobody lists them. */
+/** The keys of a command. `many`: they are so many or so long that nobody lists them. */
 export type ReadKeys = readonly string[] | 'many';
 
 const nothing: readonly string[] = [];
@@ -69,9 +69,7 @@ export class ClientTracking {
     if (queued !== undefined && !isEnd) {
       const more = this.#isCached ? keysRead(row, reader) : nothing;
       const isMany = more === 'many' || queued === 'many';
-      const length = queued.length + more.length;
-      const isLong = isMany || length > serverLimits.trackedArgumentsMax;
-      this.#queued = isLong ? 'many' : [...queued, ...more];
+      this.#queued = isMany ? 'many' : limitKeys([...queued, ...more]);
       return nothing;
     }
     const keys = queued ?? (this.#isCached ? keysRead(row, reader) : nothing);
@@ -101,6 +99,20 @@ export function findWrittenKeys(row: CommandRow, reader: CommandReader): ReadKey
 
 function listKeys(row: CommandRow, reader: CommandReader): ReadKeys {
   if (reader.count > serverLimits.trackedArgumentsMax) return 'many';
+  return limitKeys(findKeys(row, reader));
+}
+
+function limitKeys(keys: readonly string[]): ReadKeys {
+  const { hashedNameBytesMax, trackedArgumentsMax, trackedNamesBytesMax } = serverLimits;
+  let bytes = 0;
+  for (const { length } of keys) {
+    if (length > hashedNameBytesMax) return 'many';
+    bytes += length;
+  }
+  return keys.length > trackedArgumentsMax || bytes > trackedNamesBytesMax ? 'many' : keys;
+}
+
+function findKeys(row: CommandRow, reader: CommandReader): readonly string[] {
   const isSimple = row.keys.every((spec) => !spec.counted && spec.keyword === undefined);
   if (!isSimple) {
     const words = Array.from({ length: reader.count }, (_, index) => reader.argument(index));

@@ -225,8 +225,8 @@ describe('CLIENT TRACKING', () => {
 
   it('lets clients drop everything when more keys change than the node can keep', () =>
     withTracker(['BCAST'], async (tracker, writer) => {
-      const key = 'k'.repeat(60_000);
-      for (let index = 0; index < 100; index++) writer.command('SET', `${key}${index}`, '1');
+      const keys = Array.from({ length: 100 }, (_, index) => `{t}${index}`.padEnd(15_000, 'k'));
+      writer.command('MSET', ...keys.flatMap((key) => [key, '1']));
       let all: unknown;
       do {
         all = ((await readReply(tracker)) as unknown[])[1];
@@ -239,6 +239,23 @@ describe('CLIENT TRACKING', () => {
       await runCommand(tracker, 'MGET', ...keys);
       await runCommand(writer, 'SET', '{t}1999', '1');
       expect(await readReply(tracker)).to.deep.equal(['invalidate', null]);
+    }));
+
+  it('does the same for very long names, also in a transaction', () =>
+    withTracker([], async (tracker, writer) => {
+      const key = 'k'.repeat(16_383);
+      const transaction = [['MULTI'], ...Array<string[]>(20).fill(['GET', key]), ['EXEC']];
+      for (const [commands, changed, expected] of [
+        [[['GET', key]], key, [key]],
+        [[['GET', `${key}k`]], `${key}k`, null],
+        [transaction, key, null],
+      ] as const) {
+        for (const words of commands) await runCommand(tracker, ...words);
+        await runCommand(writer, 'SET', changed, '1');
+        expect(await readReply(tracker)).to.deep.equal(['invalidate', expected]);
+      }
+      const refused = '-ERR a prefix may have at most 16383 bytes\r\n';
+      await writer.expect(['CLIENT', 'TRACKING', 'ON', 'BCAST', 'PREFIX', `${key}k`], refused);
     }));
 
   it('forgets the oldest keys when their names need too much memory', () =>

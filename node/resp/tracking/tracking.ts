@@ -196,7 +196,8 @@ export class Tracking {
 
   #addFor(who: Subscriber, key: string): void {
     const changes = this.#unsent.get(who);
-    if (changes === undefined) this.#unsent.set(who, new Map([[key, false]]));
+    if (key.length > serverLimits.hashedNameBytesMax) this.#unsent.set(who, 'all');
+    else if (changes === undefined) this.#unsent.set(who, new Map([[key, false]]));
     else if (changes === 'all') return;
     else if (changes.size < serverLimits.unsentChangesMax) changes.set(key, changes.has(key));
     else this.#unsent.set(who, 'all');
