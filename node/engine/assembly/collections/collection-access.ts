@@ -70,7 +70,8 @@ import { Side } from '../twin/table-directory';
 import { hiddenSide, rollbackEntries } from '../twin/twin';
 import { dropReply, endReply } from './collection-reply';
 import { EXPIRING_FIELD_BYTES, keepOwner, noteForm } from './expire-pages';
-import { balancePages, hasHashPages, pagesFor, spreadElements, storeSelected } from './hash-pages';
+import { resolveItem } from './far-items';
+import { balancePages, hasHashPages, pagesFor, selectFirst, selectNext, spreadElements, storeSelected } from './hash-pages';
 import { fillList, isLongList } from './large-list-commands';
 import { TREE_FIELD_BYTES } from './order-tree';
 import { fillSortedSet } from './large-sorted-set';
@@ -246,7 +247,24 @@ export function elementsOf(target: Target, width: u32): u32 {
 export function canList(target: Target, width: u32): bool {
   if (target.collection == 0) return true;
   const state = collectionAt(target.collection);
-  return state.elements <= LISTED_ELEMENTS_MAX / width && state.bytes <= LISTED_BYTES_MAX;
+  if (state.elements > LISTED_ELEMENTS_MAX / width) return false;
+  // The length that a list stores is only an estimate after LTRIM (purge-trees.ts).
+  return (typeOf(target.record) == TYPE_LIST ? measureItems(target) : state.bytes) <= LISTED_BYTES_MAX;
+}
+
+/** Returns the length of all items of a large collection. It stops when they exceed `LISTED_BYTES_MAX`. */
+export function measureItems(target: Target): u32 {
+  let bytes: u32 = 0;
+  selectFirst(target);
+  do {
+    for (let at = target.page; at < target.end && bytes <= LISTED_BYTES_MAX; at = itemEnd(at)) {
+      const item = resolveItem(target.collection, at);
+      bytes += <u32>(itemEnd(item) - item);
+    }
+  } while (bytes <= LISTED_BYTES_MAX && selectNext(target));
+  const state = collectionAt(target.collection);
+  changetype<Thread>(state.thread).work += (state.elements >> 6) + (bytes >> 14);
+  return bytes;
 }
 
 /** Counts the work of a walk through all elements of a large collection, unless the reply has them all. */

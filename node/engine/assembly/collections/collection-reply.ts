@@ -14,8 +14,8 @@ import { itemEnd, scoreOfItem, textLength, textOf } from './page';
 
 /** An item with one byte becomes up to 6: `$0` and two line breaks. */
 const GROWTH_MAX: u64 = 6;
-/** Room for headers and for copies in steps of 16 bytes. */
-const REPLY_SLACK: u32 = 128;
+/** Room for headers, for copies in steps of 16 bytes, and for the error of a write that fails behind its reply. */
+const REPLY_SLACK: u32 = 512;
 /** The longest bulk string with a number. */
 const NUMBER_REPLY_BYTES: u32 = 32;
 

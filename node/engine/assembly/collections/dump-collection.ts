@@ -1,29 +1,30 @@
 /** Writes collections in the format of RDB files, for DUMP: a type, the number of elements, and their items. */
+import { LISTED_BYTES_MAX } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { writeLength, writeString } from '../commands/rdb-strings';
 import { streamBytesMax, writeStream } from '../streams/dump-stream';
 import { TYPE_HASH, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM, typeOf } from '../twin/record-type';
 import { Side } from '../twin/table-directory';
-import { elementsOf, setPage, Target, targetOf } from './collection-access';
+import { canList, elementsOf, measureItems, setPage, Target, targetOf } from './collection-access';
 import { resolveItem } from './far-items';
 import { canExpire, countGone } from './field-expiry';
 import { selectFirst, selectNext } from './hash-pages';
 import { itemEnd, scoreOfItem, textLength, textOf, widthOf } from './page';
-import { collectionAt } from './page-records';
 import { RDB_HASH, RDB_LIST, RDB_SET, RDB_SORTED_SET } from './restore-collection';
 import { writeExpiringFields } from './restore-fields';
 
 /** An integer of 9 bytes becomes a text of up to 21. */
 const GROWTH_MAX: u32 = 3;
 
-/** The most bytes that `writeCollection` writes. Call it first, because it opens the collection. */
+/** The most bytes that `writeCollection` writes; 0: the collection is too long. Call it first, because it opens the collection. */
 export function collectionBytesMax(thread: Thread, record: usize, side: Side): u32 {
   const target = targetOf(thread);
   thread.pageSide = changetype<usize>(side);
   setPage(thread, target, record);
+  if (!canList(target, widthOf(typeOf(record)))) return 0;
   if (typeOf(record) == TYPE_STREAM) return streamBytesMax(target);
-  const bytes = target.collection == 0 ? <u32>(target.end - target.page) : collectionAt(target.collection).bytes;
-  return bytes * GROWTH_MAX + 32;
+  const bytes = target.collection == 0 ? <u32>(target.end - target.page) : measureItems(target);
+  return bytes > LISTED_BYTES_MAX ? 0 : bytes * GROWTH_MAX + 32;
 }
 
 function rdbOf(type: u32): u32 {

@@ -26,10 +26,9 @@ import {
   WORD_REPLACE,
 } from '../generated/constants';
 import { header, textScratch, Thread } from '../arena-layout';
-import { canList, countListWork, failLongList, openTarget, targetOf } from '../collections/collection-access';
+import { countListWork, failLongList, openTarget, targetOf } from '../collections/collection-access';
 import { collectionBytesMax, writeCollection } from '../collections/dump-collection';
 import { isAllGone } from '../collections/field-expiry';
-import { widthOf } from '../collections/page';
 import { RDB_HASH_EXPIRING } from '../collections/restore-fields';
 import { restoreCollection, typeInPayload } from '../collections/restore-collection';
 import { countMiss } from '../engine-counters';
@@ -40,7 +39,7 @@ import { isInteger, parsedInteger } from '../resp/numbers';
 import { replyNull, replyOk, writeBulkHeader } from '../resp/write-reply';
 import { shardOfCell } from '../twin/cell';
 import { dropBlob, isExpired, makeBuffer, valueBytes, valueLength } from '../twin/record';
-import { isCollection, TYPE_STRING, typeOf } from '../twin/record-type';
+import { isCollection, TYPE_STRING } from '../twin/record-type';
 import {
   cellOfArgument,
   fail,
@@ -90,7 +89,7 @@ export function dump(thread: Thread): i32 {
     return PROCEED;
   }
   const bytes = isCollection(record) ? collectionBytesMax(thread, record, side) : valueLength(record, textScratch(thread));
-  if (isCollection(record) && !canList(targetOf(thread), widthOf(typeOf(record)))) {
+  if (isCollection(record) && bytes == 0) {
     return mayAnswer(thread, shard) ? failLongList(thread) : parkRead(thread, shard);
   }
   if (isCollection(record) && isAllGone(thread, targetOf(thread))) {
