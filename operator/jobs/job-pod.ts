@@ -14,7 +14,7 @@ import { limits } from '../limits.ts';
 import { configDirectory, objectNames, ownedLabels, ports } from '../object-names.ts';
 import type { RDbCluster, SecretEntry, SpecJobs } from '../rdbcluster.ts';
 import { addCertificates, certificateSecretOf } from '../specs/certificates.ts';
-import { addPasswords } from '../specs/passwords.ts';
+import { addPasswords, wantedPasswords } from '../specs/passwords.ts';
 import { quantities } from '../specs/pod-template.ts';
 import { mountDirectories } from '../specs/settings-mounts.ts';
 
@@ -57,7 +57,7 @@ export function buildJobSpec(
         volumes: settings.volumes.filter((volume) => volume.name === 'config'),
         volumeMounts: settings.volumeMounts.filter((mount) => mount.name === 'config'),
       },
-      cluster,
+      wantedPasswords(cluster),
     ),
     certificateSecretOf(cluster),
   );

@@ -4,15 +4,17 @@ import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed } from '../observe-cluster.ts';
 import { containerImage } from '../plan/node-image.ts';
-import { planSettings } from '../plan/shared-settings.ts';
-import type { Context } from '../reconcile-context.ts';
+import { findProtectingSecret, planSettings, rolloutOf } from '../plan/shared-settings.ts';
+import { type Context, isBlocked } from '../reconcile-context.ts';
 import {
   addCertificates,
   certificateSecretOf,
+  demandsCertificates,
   mountedCertificateSecret,
+  tlsSetting,
 } from '../specs/certificates.ts';
 import { seedOf } from '../specs/config-map.ts';
-import { addPasswords } from '../specs/passwords.ts';
+import { addPasswords, mountedPasswords, wantedPasswords } from '../specs/passwords.ts';
 import { buildTemplate, type PodTemplate } from '../specs/pod-template.ts';
 import {
   type Delivery,
@@ -38,12 +40,29 @@ export function templateOf(context: Context, image: string): PodTemplate {
   });
 }
 
+function addSecrets(context: Context, delivery: Delivery): Delivery {
+  const withPasswords = addPasswords(delivery, choosePasswords(context));
+  return addCertificates(withPasswords, chooseCertificateSecret(context));
+}
+
+/** If certificates of clients replace the passwords, these stay until new pods can demand certificates. */
+function choosePasswords({ cluster, findings, observed }: Context) {
+  const wanted = wantedPasswords(cluster);
+  if (wanted.length > 0 || !demandsCertificates(tlsSetting(cluster.spec))) return wanted;
+  const waits = findings.certificateProblem !== undefined || isBlocked(findings);
+  return waits ? mountedPasswords(templateSpecIn(observed.statefulSet) ?? {}) : wanted;
+}
+
 /** Running pods keep their certificates, or go on without TLS, until the wanted ones are valid. */
-function addSecrets({ cluster, findings, observed }: Context, delivery: Delivery): Delivery {
+function chooseCertificateSecret(context: Context): string | undefined {
+  const { cluster, findings, observed } = context;
+  const wanted = certificateSecretOf(cluster);
+  if (wanted === undefined) return undefined;
   const known = templateSpecIn(observed.statefulSet);
   const waits = findings.certificateProblem !== undefined && known !== undefined;
-  const secret = waits ? mountedCertificateSecret(known) : certificateSecretOf(cluster);
-  return addCertificates(addPasswords(delivery, cluster), secret);
+  if (waits) return mountedCertificateSecret(known);
+  // New pods demand certificates as long as old ones do, and the wanted Secret may lack their issuer.
+  return findProtectingSecret(rolloutOf(context)) ?? wanted;
 }
 
 /** `kubectl rollout restart statefulset/NAME` sets this annotation. */

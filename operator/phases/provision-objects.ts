@@ -43,11 +43,12 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
   if (await adoptVolumes(context)) return;
   await ensureCertificates(context, view);
   await checkCertificates(context);
-  const template = templateOf(context, imageOf(context));
-  findings.template = template;
   const secret = await ensurePeerSecret(context);
   await ensurePasswords(context);
   await ensureConfig(context, secret);
+  // The template depends on whether the API server has accepted the ConfigMap.
+  const template = templateOf(context, imageOf(context));
+  findings.template = template;
   await ensureOthers(context, view);
   await ensureExternalServices(context);
   await ensureNetworkPolicy(context, view);

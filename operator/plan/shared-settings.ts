@@ -9,6 +9,7 @@ import type { Context } from '../reconcile-context.ts';
 import {
   certificateSecretOf,
   clientCertificatesEntry,
+  demandsCertificates,
   mountedCertificateSecret,
   plainConnectionsEntry,
 } from '../specs/certificates.ts';
@@ -28,35 +29,48 @@ interface Rollout {
   readonly wanted: Files;
 }
 
-export function planSettings({ cluster, resolved, observed }: Context): Record<string, string> {
-  const { statefulSet, nodes, configMap } = observed;
-  const specs = [templateSpecIn(statefulSet), ...nodes.map(({ pod }) => pod?.spec)];
-  const podSpecs = specs.filter((spec) => spec !== undefined);
-  const wanted = settingFiles(cluster, resolved);
-  const rollout = { cluster, podSpecs, wanted, current: configMap?.data ?? {} };
+export function planSettings(context: Context): Record<string, string> {
+  const rollout = rolloutOf(context);
+  const { wanted } = rollout;
   const files = { ...wanted, ...keepTls(rollout), [usersEntry]: planUsers(rollout) };
   return Object.fromEntries(
     Object.entries(files).filter((file): file is [string, string] => file[1] !== undefined),
   );
 }
 
-function keepTls({ cluster, podSpecs, current }: Rollout): Files {
-  const withTls = podSpecs.filter((spec) => mountedCertificateSecret(spec) !== undefined);
-  if (withTls.length === 0) return {};
+export function rolloutOf({ cluster, resolved, observed }: Context): Rollout {
+  const { statefulSet, nodes, configMap } = observed;
+  const specs = [templateSpecIn(statefulSet), ...nodes.map(({ pod }) => pod?.spec)];
+  const podSpecs = specs.filter((spec) => spec !== undefined);
+  const wanted = settingFiles(cluster, resolved);
+  return { cluster, podSpecs, wanted, current: configMap?.data ?? {} };
+}
+
+/**
+ * While passwords replace the certificates of clients, returns the TLS Secret of a pod that only
+ * these certificates protect. Undefined: the wanted settings open no pod.
+ */
+export function findProtectingSecret(rollout: Rollout): string | undefined {
+  const { cluster, podSpecs, current, wanted } = rollout;
+  if (authenticationOf(cluster) === 'Disabled' || demandsCertificates(wanted)) return undefined;
+  // If the ConfigMap was deleted, it may have demanded certificates.
+  const isKnown = current[clientCertificatesEntry] !== undefined;
+  if (isKnown && !demandsCertificates(current)) return undefined;
+  return podSpecs
+    .filter((spec) => mountedPasswords(spec).length === 0)
+    .map(mountedCertificateSecret)
+    .find((secret) => secret !== undefined);
+}
+
+function keepTls(rollout: Rollout): Files {
+  if (findProtectingSecret(rollout) !== undefined) {
+    return { [clientCertificatesEntry]: 'Required', [plainConnectionsEntry]: undefined };
+  }
+  const { cluster, podSpecs, current } = rollout;
+  const hasTls = podSpecs.some((spec) => mountedCertificateSecret(spec) !== undefined);
+  if (!hasTls || certificateSecretOf(cluster) !== undefined) return {};
   const { [clientCertificatesEntry]: clients, [plainConnectionsEntry]: plain } = current;
   const kept = { [clientCertificatesEntry]: clients, [plainConnectionsEntry]: plain };
-  const secret = certificateSecretOf(cluster);
-  // Only the certificates of clients protect these pods. Another Secret may lack the `ca.crt`
-  // that new pods would need to start with the kept settings.
-  const awaitsPasswords =
-    authenticationOf(cluster) === 'Password' &&
-    withTls.some(
-      (spec) =>
-        mountedPasswords(spec).length === 0 &&
-        (secret === undefined || secret === mountedCertificateSecret(spec)),
-    );
-  if (awaitsPasswords && clients === 'Required' && plain === undefined) return kept;
-  if (secret !== undefined) return {};
   const acceptsPlain = cluster.spec.tls?.plainConnections === 'Accepted';
   return acceptsPlain ? { ...kept, [plainConnectionsEntry]: 'Accepted' } : kept;
 }

@@ -33,6 +33,13 @@ export function tlsSetting({ tls }: RDbClusterSpec): Record<string, string> {
   };
 }
 
+/** True if pods with TLS and these settings refuse all clients without a certificate. */
+export function demandsCertificates(files: Readonly<Record<string, string | undefined>>): boolean {
+  return (
+    files[clientCertificatesEntry] === 'Required' && files[plainConnectionsEntry] !== 'Accepted'
+  );
+}
+
 /** Returns the name of the Secret that pods with this spec mount. */
 export function mountedCertificateSecret(podSpec: JsonObject | undefined): string | undefined {
   const volumes = (podSpec?.['volumes'] ?? []) as unknown as readonly {

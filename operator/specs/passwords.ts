@@ -49,12 +49,19 @@ function mountsPasswords({ spec }: KubernetesObject): boolean {
   return template?.spec?.volumes?.some(({ name }) => name === volumeName) === true;
 }
 
+/** A user, with the name and the key of the Secret that has the password. */
+interface PasswordSource {
+  readonly user: string;
+  readonly name: string;
+  readonly key: string;
+}
+
 /** Returns the name and the key of the Secret of each user, in pods with this spec. */
-export function mountedPasswords(podSpec: JsonObject) {
+export function mountedPasswords(podSpec: JsonObject): readonly PasswordSource[] {
   const volumes = (podSpec['volumes'] ?? []) as unknown as readonly V1Volume[];
   const sources = volumes.find(({ name }) => name === volumeName)?.projected?.sources ?? [];
   return sources.flatMap(({ secret }) =>
-    (secret?.items ?? []).map(({ key, path }) => ({ user: path, name: secret?.name, key })),
+    (secret?.items ?? []).map(({ key, path }) => ({ user: path, name: secret?.name ?? '', key })),
   );
 }
 
@@ -90,17 +97,21 @@ export function userSetting(cluster: Settled): Record<string, string> {
   return { [usersEntry]: JSON.stringify(known) };
 }
 
-/** Adds the passwords to a pod template. Without them, the template stays as it is. */
-export function addPasswords(delivery: Delivery, cluster: RDbCluster): Delivery {
-  if (authenticationOf(cluster) === 'Disabled') return delivery;
+export function wantedPasswords(cluster: RDbCluster): readonly PasswordSource[] {
   // Another order in the spec must not replace the pods.
   const users = usersOf(cluster).toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  return users.map(({ name: user, passwordSecret }) => ({ user, ...passwordSecret }));
+}
+
+/** Adds the passwords to a pod template. Without them, the template stays as it is. */
+export function addPasswords(delivery: Delivery, passwords: readonly PasswordSource[]): Delivery {
+  if (passwords.length === 0) return delivery;
   const volume: V1Volume = {
     name: volumeName,
     projected: {
       // The files are readable by the group of the pod, as those of the other Secret.
       defaultMode: 0o440,
-      sources: users.map(({ name: path, passwordSecret: { name, key } }) => ({
+      sources: passwords.map(({ user: path, name, key }) => ({
         // Without a Secret, only its user can't log in. The pod still starts.
         secret: { name, items: [{ key, path }], optional: true },
       })),
