@@ -86,7 +86,9 @@ export function makeRedisLibrary(options: RedisLibraryOptions): LuaTable {
       libraryFunctions({
         sha1hex: (given) => {
           if (given.count !== 1) throw plainError('wrong number of arguments');
-          const text = given.text(1);
+          // As in Redis, other values count as empty, such as the reply for an absent key.
+          const isText = ['string', 'number'].includes(typeof given.at(1));
+          const text = isText ? given.text(1) : '';
           spendSteps(100 + (text.length >> 3));
           return sha1(text);
         },

@@ -83,6 +83,7 @@ export const scripts: readonly string[] = [
     'redis.setresp()',
     'return redis.sha1hex("abc")',
     'return redis.sha1hex()',
+    'return {redis.sha1hex(false), redis.sha1hex(nil), redis.sha1hex({}), redis.sha1hex(12)}',
   ],
   ...[
     'redis.log("x")',
