@@ -43,7 +43,7 @@ describe('commands without keys on the port any', () => {
   it('name no slots in another database than 0, so that rueidis acts as with a single Redis', () =>
     withNodes(async ({ nodes }, client) => {
       await using direct = await RawClient.connect(nodes[0]?.port ?? 0);
-      const disabled = /cluster support disabled/;
+      const disabled = /^-ERR This instance has cluster support disabled$/;
       for (const name of ['SLOTS', 'SHARDS']) {
         for (const one of [client, direct]) await one.expect(['SELECT', '1'], '+OK\r\n');
         expect(await client.command('CLUSTER', name).line()).to.match(disabled);
@@ -52,7 +52,9 @@ describe('commands without keys on the port any', () => {
         expect(await runCommand(client, 'CLUSTER', name)).to.be.an('array');
       }
       await client.expect(['SELECT', '1'], '+OK\r\n');
-      expect(await client.command('CLUSTER', 'INFO').line()).to.match(disabled);
+      for (const name of ['INFO', 'NODES']) {
+        expect(await client.command('CLUSTER', name).line()).to.match(disabled);
+      }
     }));
 
   it('count and scan the keys of all nodes', () =>

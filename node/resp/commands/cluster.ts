@@ -88,7 +88,7 @@ const nodes: Subcommand = {
     '<id> <ip:port@cport> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...',
   ],
   run: (call) => {
-    withTopology(call, (topology) => {
+    offerRouting(call, (topology) => {
       const lines = nodesWithSlots(topology).map(({ node, slots: led }) =>
         describeNode(node, led, {
           self: node.name === call.services.identity.node,
@@ -297,14 +297,12 @@ function withTopology(
 
 /**
  * Clients ask for the slots (rueidis) or the state (JuiceFS) to detect a cluster, and then use other keys or commands.
- * But another database than 0 is like a single Redis. So the error begins like that of a single Redis.
+ * But another database than 0 is like a single Redis. The error has exactly its text, because hiredis-cluster compares it.
  */
 function refuseInOtherDatabase({ connection, reply }: Call): boolean {
   const { isForwarded, database } = connection.client;
   if (!isForwarded || database === 0) return false;
-  reply.error(
-    `ERR This instance has cluster support disabled in database ${database}: cluster clients need database 0`,
-  );
+  reply.error('ERR This instance has cluster support disabled');
   return true;
 }
 
