@@ -164,13 +164,13 @@ export class ScriptCalls {
     const thread = this.#thread;
     const length = lengthOfWords(words);
     if (length > commandBytesMax) return CallResult.TooLong;
-    const hasRoom = exports.reserveArguments(thread, words.length) !== 0;
+    if (exports.reserveArguments(thread, words.length) === 0) return CallResult.NoMemory;
     const isShort = length <= sharedBytes;
     if (isShort && this.#buffer === 0) {
       this.#buffer = exports.allocateBuffer(thread, sharedBytes);
     }
     const buffer = isShort ? this.#buffer : exports.allocateBuffer(thread, length);
-    if (!hasRoom || buffer === 0) return CallResult.NoMemory;
+    if (buffer === 0) return CallResult.NoMemory;
     this.#writeWords(words, buffer);
     const result = exports.callFromScript(thread, words.length);
     this.lastWork = result >>> 8;

@@ -73,7 +73,10 @@ export class ScriptReplyReader {
 
   #readLine(): string {
     const start = this.#at;
-    const end = this.#calls.bytes.indexOf(13, start);
+    const { bytes } = this.#calls;
+    // `indexOf` of a Buffer doesn't work above 2 GiB.
+    let end = start;
+    while (end < bytes.length && bytes[end] !== 13) end++;
     this.#at = end + 2;
     return this.#calls.readText(start, end);
   }

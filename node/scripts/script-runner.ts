@@ -98,7 +98,8 @@ export class ScriptRunner implements ScriptHost {
     const given = this.#calls.readArguments(scriptLimits.bytesMax);
     if (given === undefined) return this.#reply(encodeError(longArguments));
     const [source = '', countText = '', ...words] = given;
-    const count = /^-?\d{1,9}$/.test(countText) ? Number(countText) : Number.NaN;
+    // The engine finds the slot of a transaction. It must read the same number.
+    const count = /^(?:0|-?[1-9]\d{0,8})$/.test(countText) ? Number(countText) : Number.NaN;
     const problem = countProblem(count, words.length);
     if (problem !== undefined) return this.#reply(encodeError(problem));
     let script: Script | undefined;
