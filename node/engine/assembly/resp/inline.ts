@@ -2,7 +2,7 @@
 import { LINE_BYTES_MAX } from '../generated/constants';
 import { setArgument } from '../commands/names';
 import { ARGUMENT_BYTES, INLINE_ARGUMENTS, lineScratch, Thread } from '../arena-layout';
-import { growArguments } from './parse';
+import { dropArguments, growArguments } from './parse';
 
 // @ts-ignore: decorator
 @inline
@@ -30,6 +30,8 @@ function unescape(byte: u8): u8 {
  * quotes are unbalanced.
  */
 export function splitLine(thread: Thread, start: usize, stop: usize): i32 {
+  // An earlier command can have left a list of any length.
+  dropArguments(thread);
   let to = lineScratch(thread);
   let at = start;
   let words: u32 = 0;
@@ -37,9 +39,7 @@ export function splitLine(thread: Thread, start: usize, stop: usize): i32 {
     while (at < stop && isSpace(load<u8>(at))) at++;
     if (at >= stop) return words;
     // The number of words is at most half the number of bytes.
-    if (words >= INLINE_ARGUMENTS && thread.argvCapacity == INLINE_ARGUMENTS) {
-      if (!moveArguments(thread, words)) return -1;
-    }
+    if (words == INLINE_ARGUMENTS && !moveArguments(thread, words)) return -1;
     const word = to;
     let quote: u8 = 0;
     while (true) {

@@ -214,7 +214,8 @@ function runCommands(thread: Thread, transaction: Transaction, shard: Shard, isW
   thread.end = transaction.queue + transaction.queueBytes;
   while (thread.position < thread.end) {
     if (thread.out + REPLY_ROOM > thread.outLimit) return STOP_OUTPUT_FULL;
-    if (parseCommand(thread) != PARSED) unreachable();
+    // The command was parsed before, so only the memory for its arguments can be missing.
+    if (parseCommand(thread) != PARSED) return OUT_OF_MEMORY;
     const start = thread.out;
     const garbage = thread.heldGarbage;
     const work = thread.work;
