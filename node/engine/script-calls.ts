@@ -199,7 +199,8 @@ export class ScriptCalls {
   writeText(text: string, start: number): void {
     const { bytes } = this;
     if (text.length > loopMax) {
-      bytes.write(text, start, 'latin1');
+      // In optimised code, `write` aborts the process if its Buffer has more than 4 GiB.
+      bytes.subarray(start, start + text.length).write(text, 0, 'latin1');
       return;
     }
     for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);

@@ -220,5 +220,7 @@ function encodePairs(
 }
 
 export function encodeError(error: string): string {
-  return `-${toOneLine(error)}\r\n`;
+  const line = toOneLine(error);
+  // After a redirect, nodes and clients would execute the script again.
+  return `-${/^(?:MOVED|CLUSTERDOWN) /.test(line) ? 'ERR ' : ''}${line}\r\n`;
 }
