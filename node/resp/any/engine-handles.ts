@@ -2,7 +2,7 @@
  * Connections of the engine, which requests use one after the other. While a request runs, its
  * connection sees its own uncommitted writes.
  */
-import type { Engine, Stop } from '../../engine/types.ts';
+import { type Engine, Stop } from '../../engine/types.ts';
 import type { Clock } from '../../runtime/clock.ts';
 
 /** Requests up to this length use a buffer that exists already. */
@@ -14,6 +14,8 @@ export class EngineHandles {
   /** Arena address; 0: there was no memory for it. */
   readonly #buffer: number;
   readonly #view: Uint8Array;
+  /** Arena address of the last long request; 0: it is freed. */
+  #longBuffer = 0;
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -49,9 +51,10 @@ export class EngineHandles {
 
   /**
    * Runs the commands from `at` on. The details are in `result` of the engine. Undefined: there is
-   * no memory for the commands.
+   * no memory for the commands. After `Stop.Call`, read the arguments, and then call `freeCommands`.
    */
   execute(handle: number, commands: Uint8Array, at: number, clock: Clock): Stop | undefined {
+    this.freeCommands();
     const engine = this.#engine;
     const length = commands.length - at;
     const isShort = length <= this.#view.length;
@@ -60,7 +63,14 @@ export class EngineHandles {
     const view = isShort ? this.#view : engine.view(base, length);
     view.set(at === 0 ? commands : commands.subarray(at));
     const stop = engine.execute(handle, base, 0, length, 0, clock.nowMs(), clock.monotonicMs());
-    if (!isShort) engine.freeBuffer(base);
+    if (!isShort) this.#longBuffer = base;
+    if (stop !== Stop.Call) this.freeCommands();
     return stop;
+  }
+
+  /** Frees the copy of the last commands. Other threads can use its memory at once. */
+  freeCommands(): void {
+    if (this.#longBuffer !== 0) this.#engine.freeBuffer(this.#longBuffer);
+    this.#longBuffer = 0;
   }
 }

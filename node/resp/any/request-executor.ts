@@ -285,8 +285,11 @@ class Execution implements Parked, Holder {
         return true;
       case Stop.Park:
         return reason === ParkReason.Empty ? this.#replyEmpty() : this.#park(shard, reason);
-      case Stop.Call:
-        return this.#call();
+      case Stop.Call: {
+        const isDone = this.#call();
+        handles.freeCommands();
+        return isDone;
+      }
       case Stop.Incomplete:
       case Stop.ProtocolError:
         // A node forwards only whole commands.
