@@ -98,11 +98,9 @@ export class ConnectionOutput implements Recipient, Subscriber {
       this.#context.outbox.append(this, bytes, length);
     } else {
       this.#uncommitted.append(bytes, length);
-      this.#heldBytes += length;
-      // The client can't know then whether its writes were kept, as after the loss of a leader.
-      if (!this.#context.unsent.hold(length)) {
-        this.destroy();
-      }
+      // Without room, the client can't know whether its writes were kept, as after the loss of a leader.
+      if (this.#context.unsent.hold(length)) this.#heldBytes += length;
+      else this.destroy();
     }
   }
 
