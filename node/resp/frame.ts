@@ -1,10 +1,11 @@
 /**
  * Finds the end of one command. The engine normally does this. JavaScript needs it only to skip a
  * command that waited too long for its shard, or to run exactly one command (CLIENT REPLY SKIP).
- * The engine has already validated the frame.
+ * It doesn't validate the frame. The engine executes or refuses each one that is complete here.
  */
 const star = 0x2a;
 const dollar = 0x24;
+const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
 
 /**
@@ -41,8 +42,9 @@ function numberLine(
   let negative = false;
   for (let at = start + 1; at < end; at++) {
     const byte = bytes[at] ?? 0;
-    if (byte === lineFeed) {
-      return { value: negative ? -value : value, next: at + 1 };
+    // As in the engine, a line feed alone doesn't end the line.
+    if (byte === carriageReturn) {
+      return at + 2 > end ? undefined : { value: negative ? -value : value, next: at + 2 };
     }
     if (byte === 0x2d) {
       negative = true;

@@ -116,7 +116,9 @@ export class CommandReader {
       value = value * 10 + digit;
     }
     if (at >= this.#length) return incomplete;
-    if (bytes[at] !== carriageReturn) return invalid;
+    const first = this.#at + 1;
+    const isNumber = bytes[first] === 0x30 ? at === first + 1 : at > first;
+    if (!isNumber || bytes[at] !== carriageReturn) return invalid;
     if (at + 1 >= this.#length) return incomplete;
     if (bytes[at + 1] !== lineFeed) return invalid;
     this.#at = at + 2;

@@ -10,7 +10,7 @@ const spaces = '\0\t\n\v\f\r ';
 /** A word without quotes, up to a quote. A quoted part ends the word. */
 const plain = /[^\0\t\n\v\f\r "']*/y;
 const double = /"((?:\\.|[^"\\])*)"/sy;
-const single = /'((?:\\'|[^'])*)'/y;
+const single = /'((?:\\'|\\(?!')|[^'\\])*)'/y;
 
 /** Returns the words; undefined if the quotes are unbalanced. `line` has one character per byte. */
 export function splitInline(line: string): readonly Buffer[] | undefined {
@@ -50,7 +50,7 @@ const star = 0x2a;
 
 /** Returns the command in a range of bytes as an array of bulk strings if it is an inline command. */
 export function readInline(bytes: Uint8Array, start: number, end: number): Buffer | undefined {
-  if (bytes[start] === star || end - start > engineLimits.lineBytesMax) return undefined;
+  if (bytes[start] === star || end - 1 - start > engineLimits.lineBytesMax) return undefined;
   const words = splitInline(Buffer.from(bytes.subarray(start, end)).toString('latin1'));
   return words === undefined || words.length === 0 ? undefined : encodeCommand(words);
 }

@@ -112,10 +112,10 @@ export function bulkHead(at: usize): u32 {
   const head = load<u32>(at);
   const first = ((head >> 8) & 255) - 48;
   const second = ((head >> 16) & 255) - 48;
-  if ((head & 0xff0000ff) == 0x0d000024 && first - 1 <= 8 && second <= 9) {
+  if ((head & 0xff0000ff) == 0x0d000024 && first - 1 <= 8 && second <= 9 && load<u8>(at, 4) == 10) {
     return (5 << 24) | (first * 10 + second);
   }
-  if ((head & 0xff00ff) == 0x0d0024 && first <= 9) return (4 << 24) | first;
+  if ((head & 0xffff00ff) == 0x0a0d0024 && first <= 9) return (4 << 24) | first;
   return longerHead(at);
 }
 
@@ -125,7 +125,7 @@ function longerHead(at: usize): u32 {
   if (load<u8>(at) != 36 || length - 1 > 8) return 0;
   for (let index: u32 = 2; index <= 8; index++) {
     const digit = <u32>load<u8>(at + index) - 48;
-    if (digit > 9) return digit == <u32>(13 - 48) ? ((index + 2) << 24) | length : 0;
+    if (digit > 9) return load<u16>(at + index) == 0x0a0d ? ((index + 2) << 24) | length : 0;
     if (index < 8) length = length * 10 + digit;
   }
   return 0;

@@ -98,7 +98,7 @@ export function parseCommand(thread: Thread): i32 {
   let count: u32 = 0;
   let at = start + 1;
   const digit = <u32>load<u8>(start, 1) - 48;
-  if (start + 4 <= thread.end && digit <= 9 && load<u8>(start, 2) == 13) {
+  if (start + 4 <= thread.end && digit <= 9 && load<u16>(start, 2) == 0x0a0d) {
     count = digit;
     at = start + 4;
   } else {
@@ -142,10 +142,10 @@ function parseArguments(thread: Thread, from: usize, count: u32): i32 {
     const head = at + 6 <= end ? load<u32>(at) : 0;
     const first = ((head >> 8) & 255) - 48;
     const second = ((head >> 16) & 255) - 48;
-    if ((head & 0xff0000ff) == 0x0d000024 && first - 1 <= 8 && second <= 9) {
+    if ((head & 0xff0000ff) == 0x0d000024 && first - 1 <= 8 && second <= 9 && load<u8>(at, 4) == 10) {
       length = first * 10 + second;
       at += 5;
-    } else if ((head & 0xff00ff) == 0x0d0024 && first <= 9) {
+    } else if ((head & 0xffff00ff) == 0x0a0d0024 && first <= 9) {
       length = first;
       at += 4;
     } else {
@@ -239,7 +239,7 @@ function readCount(thread: Thread, at: usize): i32 {
   const line = lineEnd(thread, at - 1);
   if (line == 0) return incompleteLine(thread, at - 1, MESSAGE_TOO_BIG_MULTIBULK, MESSAGE_TOO_BIG_MULTIBULK_LENGTH);
   const length = <u32>(line - at);
-  if (!isInteger(at, length)) return failProtocol(thread, MESSAGE_INVALID_MULTIBULK, MESSAGE_INVALID_MULTIBULK_LENGTH);
+  if (!isNumberLine(at, length)) return failProtocol(thread, MESSAGE_INVALID_MULTIBULK, MESSAGE_INVALID_MULTIBULK_LENGTH);
   store<i64>(numberScratch(thread), parsedInteger(at, length));
   thread.next = line + 2;
   return PARSED;
@@ -254,13 +254,18 @@ function readBulkHead(thread: Thread, at: usize): i32 {
   if (line == 0) return incompleteLine(thread, at, MESSAGE_TOO_BIG_BULK, MESSAGE_TOO_BIG_BULK_LENGTH);
   if (load<u8>(at) != 36) return failExpectedDollar(thread, load<u8>(at));
   const length = <u32>(line - at) - 1;
-  if (!isInteger(at + 1, length)) return failProtocol(thread, MESSAGE_INVALID_BULK, MESSAGE_INVALID_BULK_LENGTH);
+  if (!isNumberLine(at + 1, length)) return failProtocol(thread, MESSAGE_INVALID_BULK, MESSAGE_INVALID_BULK_LENGTH);
   const value = parsedInteger(at + 1, length);
   const most = <i64>max(header().valueBytesMax, header().keyBytesMax) + PAYLOAD_OVERHEAD_BYTES;
   if (value < 0 || value > most) return failProtocol(thread, MESSAGE_INVALID_BULK, MESSAGE_INVALID_BULK_LENGTH);
   store<u32>(numberScratch(thread), <u32>value);
   thread.next = line + 2;
   return PARSED;
+}
+
+/** Redis 7 accepts any byte behind the CR. But the parsers in JavaScript must see the same commands. */
+function isNumberLine(at: usize, length: u32): bool {
+  return isInteger(at, length) && load<u8>(at + length, 1) == 10;
 }
 
 /** Returns the address of the CR that ends the line, or 0 if the CR or its LF is missing. */
