@@ -141,6 +141,21 @@ describe('hostile scripts', () => {
     expect(makeEvaluator()(script, 'x'.repeat(200_000))).to.equal('$-1\r\n');
   });
 
+  it('count the steps and the depth of loaded chunks', () => {
+    const evaluate = makeEvaluator();
+    const script = 'local f = loadstring(ARGV[1]) f(f, tonumber(ARGV[2]))';
+    const twice = 'local f, n = ... if n > 0 then f(f, n - 1) f(f, n - 1) end';
+    expect(evaluate(script, twice, '14')).to.equal('$-1\r\n');
+    expect(usedSteps()).to.be.at.least(2 ** 15);
+    const once = 'local f, n = ... if n > 0 then f(f, n - 1) end';
+    expect(evaluate(script, once, '200')).to.include('stack overflow');
+  });
+
+  it('can not load a source that is too long for a script', () => {
+    const reply = makeEvaluator()('return select(2, loadstring(ARGV[1]))', ' '.repeat(70_000));
+    expect(reply).to.include('at most 65536 bytes');
+  });
+
   it('still find long texts', () => {
     const evaluate = makeEvaluator();
     const wanted = `${'a'.repeat(40)}b`;

@@ -1,9 +1,8 @@
 /** The compiled scripts of a thread. */
 import { createHash } from 'node:crypto';
 import { scriptLimits } from './limits.ts';
-import { compileLua, type LuaChunk } from './lua/compile-lua.ts';
+import { compileLua, type LuaChunk, requireShortSource } from './lua/compile-lua.ts';
 import type { LuaTable } from './lua/lua-table.ts';
-import { LuaError } from './lua/lua-values.ts';
 import type { SharedScripts } from './shared-scripts.ts';
 import { promisesNoWrites } from './shebang.ts';
 
@@ -100,10 +99,9 @@ export class ScriptCache {
   }
 
   #compile(source: string): Script {
-    const { cachedScriptsMax, sourceBytesMax, cachedSourceBytesMax } = scriptLimits;
-    if (source.length > sourceBytesMax) {
-      throw new LuaError(`user_script:1: a script may have at most ${sourceBytesMax} bytes`);
-    }
+    const { cachedScriptsMax, cachedSourceBytesMax } = scriptLimits;
+    // A source that is too long counts no work.
+    requireShortSource(source);
     const script = new Script(source, this.#compileAndCount(source));
     this.#bytes += source.length;
     for (const [oldest, { sha }] of this.#bySource) {

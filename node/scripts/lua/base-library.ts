@@ -7,6 +7,7 @@ import { callable, caughtValue, metamethod, rawSet } from './lua-operators.ts';
 import {
   callerLine,
   convertToNumber,
+  enterFunction,
   luaState,
   spendBytes,
   spendCopy,
@@ -188,7 +189,16 @@ function loaders(globals: LuaTable): Record<string, LuaFunction> {
     spendSteps(2000 + 8 * source.length);
     try {
       const chunk: LuaChunk = compileLua(source, globals);
-      return (...values) => chunk(luaState.keys, luaState.argv, ...values);
+      // A chunk can call itself, so it counts its steps and its depth like any function.
+      return (...values) => {
+        spendSteps(source.length >> 5);
+        enterFunction();
+        try {
+          return chunk(luaState.keys, luaState.argv, ...values);
+        } finally {
+          luaState.depth--;
+        }
+      };
     } catch (error) {
       return [undefined, caughtValue(error)];
     }

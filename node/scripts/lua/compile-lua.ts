@@ -2,6 +2,7 @@
  * Compiles a Lua 5.1 script to a JavaScript function. docs/adr/0014 explains the choice, and why the generated
  * code is safe.
  */
+import { scriptLimits } from '../limits.ts';
 import { operators } from './lua-operators.ts';
 import { isStackOverflow } from './lua-state.ts';
 import { StatementCompiler } from './lua-statements.ts';
@@ -18,6 +19,7 @@ const operatorNames = Object.keys(operators).join(',');
  * if the source is wrong.
  */
 export function compileLua(source: string, globals: LuaTable): LuaChunk {
+  requireShortSource(source);
   try {
     const compiler = new StatementCompiler(source, globals);
     const chunk = compiler.compileChunk();
@@ -28,5 +30,13 @@ export function compileLua(source: string, globals: LuaTable): LuaChunk {
   } catch (error) {
     if (!isStackOverflow(error)) throw error;
     throw new LuaError('user_script:1: chunk has too many syntax levels');
+  }
+}
+
+/** Throws `LuaError` if a source is too long. Compiling can't be interrupted. */
+export function requireShortSource(source: string): void {
+  const { sourceBytesMax } = scriptLimits;
+  if (source.length > sourceBytesMax) {
+    throw new LuaError(`user_script:1: a script may have at most ${sourceBytesMax} bytes`);
   }
 }
