@@ -141,6 +141,9 @@ export class LuaTable {
     if (place < 0) return undefined;
     const value = this.#values[place];
     this.#values[place] = undefined;
+    // The key moves to the list, so `next` must not continue behind this place. No key equals NaN.
+    this.#keys[place] = Number.NaN;
+    this.#places?.delete(key);
     return value;
   }
 

@@ -67,7 +67,7 @@ function encode(value: LuaValue, depth: number): string {
 function encodeTable(table: LuaTable, depth: number): string {
   const pairs: [LuaValue, LuaValue][] = [];
   for (let next = table.next(undefined); next; next = table.next(next[0])) pairs.push(next);
-  if (pairs.length === table.length) {
+  if (pairs.every(([key], at) => key === at + 1)) {
     const values = pairs.map(([, value]) => encode(value, depth + 1));
     return encodeLength(pairs.length, 0x90, 15, [0, 0xdc, 0xdd]) + values.join('');
   }

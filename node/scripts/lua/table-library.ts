@@ -26,6 +26,8 @@ function insert(given: LuaArguments): LuaResult {
   if (position >= 1 && position < end && value !== undefined) {
     spendSteps((end - position) >> 3);
     table.list.splice(position - 1, 0, value);
+    // Only `set` joins the list with the keys that follow it.
+    table.set(end, table.list.pop());
   } else {
     for (let at = end; at > position; at--) {
       spendSteps(1);

@@ -1,0 +1,36 @@
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { makeHarness, run } from '../../engine/testing/engine-harness.ts';
+import { ScriptRunner } from '../script-runner.ts';
+import { makeScriptMemory } from '../shared-scripts.ts';
+
+/** Scripts, and the strings that they return in Redis. */
+const cases = [
+  ['local t={a=1} t[2]=2 t[1]=1 return cjson.encode(t)', '{"1":1,"2":2,"a":1}'],
+  [
+    'local t={1,a=1} t[3]=3 t[3]=nil for i=1,2 do table.insert(t,1,0) end return cjson.encode(t)',
+    '{"1":0,"2":0,"3":1,"a":1}',
+  ],
+  ['local t={1} t[3]=3 table.insert(t,1,0) return table.concat(t)', '013'],
+  ['return tostring(cmsgpack.unpack(cmsgpack.pack({1,nil,3,x=4})).x)', '4'],
+] as const;
+
+function makeEvaluator(logged: string[] = []): (script: string) => string {
+  const harness = makeHarness();
+  new ScriptRunner({
+    engine: harness.engine,
+    memory: makeScriptMemory(),
+    nowMicroseconds: () => 0,
+    cpuMicroseconds: () => 0,
+    log: (_, message) => logged.push(message),
+  });
+  return (script) => run(harness, ['EVAL', script, '0']);
+}
+
+describe('Lua', () => {
+  for (const [script, text] of cases) {
+    it(`runs ${script}`, () => {
+      expect(makeEvaluator()(script)).to.equal(`$${text.length}\r\n${text}\r\n`);
+    });
+  }
+});
