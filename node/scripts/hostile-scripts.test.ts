@@ -156,6 +156,10 @@ describe('hostile scripts', () => {
     expect(reply).to.include('at most 65536 bytes');
   });
 
+  it('can not make strings with the function of ipairs', () => {
+    expect(makeEvaluator()('return ipairs({})({a1 = 1}, "a")')).to.include('number expected');
+  });
+
   it('still find long texts', () => {
     const evaluate = makeEvaluator();
     const wanted = `${'a'.repeat(40)}b`;

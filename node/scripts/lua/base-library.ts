@@ -45,7 +45,9 @@ function requireTable(value: LuaValue): LuaTable {
 const nextPair: LuaFunction = (table, key) => next(requireTable(table), key);
 
 function nextIndex(table: LuaValue, index: LuaValue): LuaResult {
-  const following = (index as number) + 1;
+  const number =
+    convertToNumber(index) ?? throwArgument(2, '?', `number expected, got ${typeName(index)}`);
+  const following = Math.trunc(number) + 1;
   const value = requireTable(table).get(following);
   return value === undefined ? undefined : [following, value];
 }
