@@ -160,6 +160,18 @@ describe('hostile scripts', () => {
     expect(makeEvaluator()('return ipairs({})({a1 = 1}, "a")')).to.include('number expected');
   });
 
+  it('look at the clock when they read long keys', () => {
+    let used = 0;
+    const harness = makeScripted(() => (used += 60_000));
+    const script = `local t, k, x = {}, ARGV[1] ${'x = t[k] '.repeat(5)}`;
+    expect(run(harness, ['EVAL', script, '0', 'k'.repeat(200_000)])).to.include('processor time');
+    // The compiler reads long keys, too. The bounds of the last script must not end it.
+    for (let count = 0; count < 10; count++) {
+      const source = `return math.${'k'.repeat(30_000)}${count}`;
+      expect(run(harness, ['EVAL', source, '2', 'a', 'b'])).to.match(/^-CROSSSLOT/);
+    }
+  });
+
   it('still find long texts', () => {
     const evaluate = makeEvaluator();
     const wanted = `${'a'.repeat(40)}b`;

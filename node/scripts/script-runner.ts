@@ -193,6 +193,7 @@ export class ScriptRunner implements ScriptHost {
       if (error instanceof ScriptEnd) return error;
       reply = encodeError(runError(caughtValue(error), script));
     } finally {
+      luaState.isRunning = false;
       luaState.keys = undefined;
       luaState.argv = undefined;
     }

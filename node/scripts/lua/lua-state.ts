@@ -10,6 +10,8 @@ export const stepsBetweenChecks = 2048;
 const depthMax = 160;
 
 export const luaState = {
+  /** The compiler also reads tables between scripts. No bounds apply then. */
+  isRunning: false,
   /** The globals KEYS and ARGV. */
   keys: undefined as LuaValue,
   argv: undefined as LuaValue,
@@ -41,6 +43,7 @@ export interface LuaBounds {
 
 /** Called before each script. */
 export function beginScript({ bytes, checkTime, endForMemory }: LuaBounds): void {
+  luaState.isRunning = true;
   luaState.line = 0;
   luaState.steps = stepsBetweenChecks;
   luaState.earlierSteps = 0;
@@ -53,6 +56,7 @@ export function beginScript({ bytes, checkTime, endForMemory }: LuaBounds): void
 
 /** Called when `steps` is used up. */
 export function checkBounds(): void {
+  if (!luaState.isRunning) return;
   luaState.earlierSteps = usedSteps();
   luaState.steps = stepsBetweenChecks;
   if (luaState.bytes < 0) luaState.endForMemory();

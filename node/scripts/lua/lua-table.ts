@@ -3,7 +3,7 @@
  *
  * A removed key keeps its place until the list grows. So a script can remove keys while it walks them.
  */
-import { luaState } from './lua-state.ts';
+import { luaState, spendSteps } from './lua-state.ts';
 import type { LuaValue } from './lua-values.ts';
 
 /** Up to this number of keys, a search in the list is faster than an index. */
@@ -71,7 +71,7 @@ export class LuaTable {
       let at = (key as number | undefined) ?? 0;
       const start = at;
       while (at < list.length && list[at] === undefined) at++;
-      luaState.steps -= at - start;
+      spendSteps(at - start);
       if (at < list.length) return [at + 1, list[at]];
       // The key was removed from the end of the list, or is one of the others.
       place = key === undefined ? 0 : this.#placeOf(key) + 1;
@@ -82,13 +82,13 @@ export class LuaTable {
     const values = this.#values;
     const start = place;
     while (place < values.length && values[place] === undefined) place++;
-    luaState.steps -= place - start;
+    spendSteps(place - start);
     return place < values.length ? [this.#keys[place], values[place]] : undefined;
   }
 
   #placeOf(key: LuaValue): number {
     // Equal strings are compared as a whole.
-    if (typeof key === 'string' && key.length > 512) luaState.steps -= key.length >> 6;
+    if (typeof key === 'string' && key.length > 512) spendSteps(key.length >> 6);
     const places = this.#places;
     if (places !== undefined) return places.get(key) ?? -1;
     const keys = this.#keys;
