@@ -261,8 +261,14 @@ export abstract class ExpressionCompiler {
   #table(): Expression {
     const { lexer } = this;
     const { line } = lexer;
-    const values: Expression[] = [];
-    const fields: string[] = [];
+    const parts: Expression[] = [];
+    // One letter for each part: `f` is the key or the value of a field, and `l` belongs to the list.
+    let layout = '';
+    const addField = (key: string): void => {
+      const code = this.single(this.expression());
+      parts.push({ code: key, kind: 'value' }, { code, kind: 'value' });
+      layout += 'ff';
+    };
     this.expect('{');
     while (lexer.kind !== '}') {
       if (lexer.kind === '[') {
@@ -270,19 +276,22 @@ export abstract class ExpressionCompiler {
         const key = this.single(this.expression());
         this.expect(']');
         this.expect('=');
-        fields.push(key, this.single(this.expression()));
+        addField(key);
       } else if (lexer.kind === 'name' && lexer.nextKind() === '=') {
         const key = this.constant(this.expectName());
         lexer.next();
-        fields.push(key, this.single(this.expression()));
+        addField(key);
       } else {
-        values.push(this.expression());
+        parts.push(this.expression());
+        layout += 'l';
       }
       if (!this.accept(',') && !this.accept(';')) break;
     }
     this.expectEnd('}', '{', line);
-    const named = fields.length === 0 ? '' : `,[${fields.join(',')}]`;
-    return { code: `makeTable([${this.list(values)}]${named})`, kind: 'value' };
+    const all = `[${this.list(parts)}]`;
+    if (!layout.includes('f')) return { code: `makeTable(${all})`, kind: 'value' };
+    if (!layout.includes('l')) return { code: `makeTable([],${all})`, kind: 'value' };
+    return { code: `makeMixedTable(${all},${this.constant(layout)})`, kind: 'value' };
   }
 
   /** Compiles a name or an expression in parentheses, with everything that follows it. */

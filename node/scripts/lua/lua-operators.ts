@@ -126,6 +126,14 @@ export function makeTable(list: LuaValue[], fields?: readonly LuaValue[]): LuaTa
   return table;
 }
 
+/** `parts` have the order of the source. `layout` has an `f` for each key and value of a field. */
+function makeMixedTable(parts: readonly LuaValue[], layout: string): LuaTable {
+  return makeTable(
+    parts.filter((_, at) => layout[at] !== 'f'),
+    parts.filter((_, at) => layout[at] === 'f'),
+  );
+}
+
 const calculations = {
   __add: (a: number, b: number) => a + b,
   __sub: (a: number, b: number) => a - b,
@@ -289,7 +297,7 @@ export function caughtValue(error: unknown): LuaValue {
 /** Everything that compiled scripts use. */
 export const operators = {
   ...{ luaState, checkBounds, enterFunction, noValues, one, all, truthy, isMany, makeTable },
-  ...{ index, setIndex, callable, readGlobal, writeGlobal, loopNumber },
+  ...{ index, setIndex, callable, readGlobal, writeGlobal, loopNumber, makeMixedTable },
   ...{ add, subtract, multiply, divide, remainder, power, negate, lengthOf, concatenate },
   ...{ isEqual, isLess, isLessOrEqual, isGreater, isGreaterOrEqual },
 } as const;

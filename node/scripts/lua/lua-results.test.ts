@@ -13,6 +13,9 @@ const cases = [
   ],
   ['local t={1} t[3]=3 table.insert(t,1,0) return table.concat(t)', '013'],
   ['return tostring(cmsgpack.unpack(cmsgpack.pack({1,nil,3,x=4})).x)', '4'],
+  ['local function f() return 1,2 end return #{f(),x=1}..#{x=1,f()}', '12'],
+  ['local n=0 local function f() n=n+1 return n end local t={a=f(),f()} return t.a..t[1]', '12'],
+  ['local t={1,2,3} t[3],t[#t]=t[#t],nil return tostring(#t)', '3'],
 ] as const;
 
 function makeEvaluator(logged: string[] = []): (script: string) => string {

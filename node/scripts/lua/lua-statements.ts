@@ -341,10 +341,9 @@ export class StatementCompiler extends ExpressionCompiler {
       this.#code += `const ${result}=${code};`;
       return result;
     });
-    kept.forEach((target, at) => {
-      this.#code += assign(target, results[at] ?? 'undefined');
-    });
-    this.#code += '}';
+    const stores = kept.map((target, at) => assign(target, results[at] ?? 'undefined'));
+    // Lua leaves the order open, but scripts rely on that of Redis: from right to left.
+    this.#code += `${stores.reverse().join('')}}`;
   }
 
   /** Evaluates the table and the key of a target before the values. */
