@@ -145,7 +145,8 @@ function messageOf(given: LuaArguments): string {
   let message = '';
   for (const value of given.values.slice(1)) {
     if (message.length > logMessageBytesMax) break;
-    if (typeof value !== 'object') message += ` ${String(value).slice(0, logMessageBytesMax)}`;
+    if (typeof value === 'object' || typeof value === 'function') continue;
+    message += ` ${String(value).slice(0, logMessageBytesMax)}`;
   }
   return message.slice(1, 1 + logMessageBytesMax);
 }

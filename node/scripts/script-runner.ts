@@ -13,7 +13,8 @@ import { makeGlobals } from './lua/lua-globals.ts';
 import { caughtValue } from './lua/lua-operators.ts';
 import { beginScript, luaState, spendSteps, usedSteps } from './lua/lua-state.ts';
 import { LuaTable } from './lua/lua-table.ts';
-import { type LuaValue, one } from './lua/lua-values.ts';
+import { type LuaValue, one, typeName } from './lua/lua-values.ts';
+import { resetRandomSeed } from './lua/math-library.ts';
 import { threadMicroseconds } from './processor-time.ts';
 import { makeRedisLibrary, ScriptEnd, scriptProtocol } from './redis-library.ts';
 import { type Script, ScriptCache } from './script-cache.ts';
@@ -179,6 +180,7 @@ export class ScriptRunner implements ScriptHost {
     this.#checksAtMs = 0;
     scriptProtocol.version = 2;
     resetJsonSettings();
+    resetRandomSeed();
     beginScript({ bytes: scriptLimits.bytesMax, checkTime, endForMemory });
     timed = this;
     luaState.keys = new LuaTable(words.slice(0, count));
@@ -270,5 +272,7 @@ function runError(value: LuaValue, script: Script): string {
 }
 
 function textOf(value: LuaValue): string {
-  return value === undefined ? 'nil' : String(value instanceof LuaTable ? 'unknown error' : value);
+  if (value instanceof LuaTable) return 'unknown error';
+  const type = typeName(value);
+  return ['string', 'number', 'boolean'].includes(type) ? String(value) : type;
 }

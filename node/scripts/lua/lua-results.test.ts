@@ -31,6 +31,24 @@ function makeEvaluator(logged: string[] = []): (script: string) => string {
 }
 
 describe('Lua', () => {
+  it('shows no JavaScript in errors and in the log', () => {
+    const logged: string[] = [];
+    const evaluate = makeEvaluator(logged);
+    expect(evaluate('error(redis.call)')).to.match(/^-ERR function script/);
+    expect(evaluate('error(cjson.null)')).to.match(/^-ERR userdata script/);
+    evaluate('redis.log(redis.LOG_WARNING, "text", redis.call)');
+    expect(logged.join()).to.match(/text$/);
+  });
+
+  it('keeps a random seed only until the script ends', () => {
+    const evaluate = makeEvaluator();
+    const draw = 'return {math.random(1e9), math.random(1e9)}';
+    const drawInside = () => evaluate(`math.randomseed(7) ${draw}`);
+    const drawAfter = () => evaluate('math.randomseed(7)') + evaluate(draw);
+    expect(drawInside()).to.equal(drawInside());
+    expect(drawAfter()).not.to.equal(drawAfter());
+  });
+
   for (const [script, text] of cases) {
     it(`runs ${script}`, () => {
       expect(makeEvaluator()(script)).to.equal(`$${text.length}\r\n${text}\r\n`);

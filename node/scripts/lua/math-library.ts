@@ -9,6 +9,14 @@ const degrees = 180 / Math.PI;
 
 /** A generator of pseudo-random numbers (mulberry32). Each thread begins at another place. */
 let seed = randomInt(2 ** 31);
+/** The state of the generator before the script has set its own seed. */
+let seedOfThread: number | undefined;
+
+/** Called before each script, so that no user can choose the numbers of another one. */
+export function resetRandomSeed(): void {
+  seed = seedOfThread ?? seed;
+  seedOfThread = undefined;
+}
 
 function nextRandom(): number {
   seed = (seed + 0x6d2b79f5) | 0;
@@ -87,6 +95,7 @@ export const mathLibrary = readOnlyTable({
       return [whole, Number.isFinite(value) ? value - whole : 0];
     },
     randomseed: (given) => {
+      seedOfThread ??= seed;
       seed = given.integer(1) | 0;
       return noValues;
     },
