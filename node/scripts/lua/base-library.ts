@@ -69,11 +69,23 @@ function protect(call: () => LuaResult, handle: (error: LuaValue) => LuaResult):
     const value = caughtValue(error);
     if (typeof value === 'string') spendCopy(value);
     luaState.depth = depth;
-    const handled = many(handle(value));
+    const handled = many(callHandler(handle, value));
+    luaState.depth = depth;
     luaState.line = line;
     return [false, ...handled];
   } finally {
     protectedCalls--;
+  }
+}
+
+/** An error of the handler doesn't leave `xpcall`. */
+function callHandler(handle: LuaFunction, value: LuaValue): LuaResult {
+  try {
+    return handle(value);
+  } catch (error) {
+    // This throws the errors that scripts can't catch.
+    caughtValue(error);
+    return 'error in error handling';
   }
 }
 
@@ -84,8 +96,8 @@ function toNumberInBase(given: LuaArguments): LuaValue {
   }
   const text = given.text(1).trim().toLowerCase();
   if (base < 2 || base > 36) throwArgument(2, 'tonumber', 'base out of range');
-  const digits = /^-?(?:0x(?=[\da-f]))?([\da-z]+)$/.exec(text);
-  const number = digits === null ? '' : base === 16 ? (digits[1] ?? '') : text.replace('-', '');
+  const digits = /^[-+]?(?:0x(?=[\da-f]))?([\da-z]+)$/.exec(text);
+  const number = digits === null ? '' : base === 16 ? (digits[1] ?? '') : text.replace(/^[-+]/, '');
   let value = 0;
   for (const digit of number) {
     spendSteps(1);

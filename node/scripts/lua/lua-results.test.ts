@@ -16,6 +16,10 @@ const cases = [
   ['local function f() return 1,2 end return #{f(),x=1}..#{x=1,f()}', '12'],
   ['local n=0 local function f() n=n+1 return n end local t={a=f(),f()} return t.a..t[1]', '12'],
   ['local t={1,2,3} t[3],t[#t]=t[#t],nil return tostring(#t)', '3'],
+  ['return tostring((pcall(table.sort,{3,nil,1})))', 'false'],
+  ["return select(2,xpcall(error,function() error('x') end))", 'error in error handling'],
+  ['return math.max(1,0/0,2)..math.min(2,0/0,1)', '21'],
+  ["return tonumber('+5',16)..tonumber('+7',8)", '57'],
 ] as const;
 
 function makeEvaluator(logged: string[] = []): (script: string) => string {

@@ -49,6 +49,16 @@ function splitNumber(value: number): [number, number] {
   return [mantissa, exponent];
 }
 
+/** Returns the highest (1) or lowest (-1) argument. As in Lua, NaN only wins as the first one. */
+function findExtreme(given: LuaArguments, sign: 1 | -1): number {
+  let found = given.number(1);
+  for (let at = 2; at <= given.count; at++) {
+    const value = given.number(at);
+    if (sign * value > sign * found) found = value;
+  }
+  return found;
+}
+
 type Calculation = (value: number) => number;
 
 const calculations: Readonly<Record<string, Calculation>> = {
@@ -71,16 +81,8 @@ const functions = returnOne(
     mod: (given) => given.number(1) % given.number(2),
     pow: (given) => given.number(1) ** given.number(2),
     ldexp: (given) => given.number(1) * 2 ** given.integer(2),
-    max: (given) =>
-      given.values.reduce<number>(
-        (most, _, at) => Math.max(most, given.number(at + 1)),
-        given.number(1),
-      ),
-    min: (given) =>
-      given.values.reduce<number>(
-        (least, _, at) => Math.min(least, given.number(at + 1)),
-        given.number(1),
-      ),
+    max: (given) => findExtreme(given, 1),
+    min: (given) => findExtreme(given, -1),
     random,
   }),
 );

@@ -77,8 +77,11 @@ function sort(given: LuaArguments): LuaResult {
     spendSteps(1);
     return order === undefined ? isLess(a, b) : truthy(one(order(a, b)));
   };
-  const sorted = table.list.slice().sort((a, b) => (precedes(a, b) ? -1 : precedes(b, a) ? 1 : 0));
-  for (const [at, value] of sorted.entries()) table.set(at + 1, value);
+  // JavaScript never compares `undefined`, so `null` replaces it.
+  const sorted = table.list.map((value) => value ?? null);
+  const compare = (a: LuaValue, b: LuaValue) => (precedes(a, b) ? -1 : precedes(b, a) ? 1 : 0);
+  sorted.sort((a, b) => compare(a ?? undefined, b ?? undefined));
+  for (const [at, value] of sorted.entries()) table.set(at + 1, value ?? undefined);
   return noValues;
 }
 
