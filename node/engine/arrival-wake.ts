@@ -1,9 +1,10 @@
 /** Wakes a thread whose clients wait for elements, when some have arrived (assembly/twin/cell.ts). */
+import { addressOfWord } from './shared-words.ts';
 import type { Arena } from './types.ts';
 
-/** The words of `ARRIVAL_WAITERS`: the number of threads that wait, and what they wait on. */
-const waiters = 2568 >> 2;
-const event = waiters + 1;
+/** The number of threads that wait, and what they wait on. */
+const waiters = addressOfWord('arrivalWaiters') >> 2;
+const event = addressOfWord('arrivalEvent') >> 2;
 
 export class ArrivalWake {
   readonly #words: Int32Array;

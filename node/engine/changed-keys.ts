@@ -3,12 +3,13 @@
  * them while anybody listens.
  */
 import { engineLimits } from './limits.ts';
+import { addressOfWord, keyRingsAddress } from './shared-words.ts';
 import type { Arena } from './types.ts';
 
 /** The addresses and the structure of assembly/twin/changed-keys.ts, in words. */
-const committedListeners = 2560 >> 2;
-const copyListeners = committedListeners + 1;
-const firstRing = (2560 + 64) >> 2;
+const committedListeners = addressOfWord('committedListeners') >> 2;
+const copyListeners = addressOfWord('copyListeners') >> 2;
+const firstRing = keyRingsAddress >> 2;
 const ringWords = 4;
 const ringField = { unit: 0, begun: 1, end: 2, lost: 3 } as const;
 const jump = 0xffff_ffff;

@@ -10,6 +10,7 @@ import { engineLimits } from './limits.ts';
 import { operationKinds, operationStatuses } from './operation-codes.ts';
 import { commands } from './redis-commands.ts';
 import { messagePlaces } from './reply-texts.ts';
+import { addressOfWord, keyRingsAddress, sharedWords } from './shared-words.ts';
 import { ParkReason, Stop } from './types.ts';
 
 /**
@@ -208,6 +209,10 @@ export function constantsSource(variant: BuildVariant = {}): string {
   for (const [name, value] of Object.entries(eventModes)) {
     constant(`EVENTS_${upperSnake(name)}`, 'u32', value);
   }
+  for (const name of sharedWords) {
+    constant(`SHARED_${upperSnake(name)}`, 'usize', addressOfWord(name));
+  }
+  constant('KEY_RINGS', 'usize', keyRingsAddress);
   constant('KEYS_BEHIND_STREAMS', 'u32', keysBehindStreams);
   constant('NAME_GET', 'u64', letters('GET'));
   constant('NAME_SET', 'u64', letters('SET'));

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { ArrivalWake } from './arrival-wake.ts';
 import { changeKinds, eventBits, firstChangeKind } from './event-codes.ts';
 import { commands } from './redis-commands.ts';
 import { type Harness, makeHarness, run } from './testing/engine-harness.ts';
@@ -85,5 +86,16 @@ describe('events of keys', () => {
     engine.setFollowerMissing(0, 1 << 20);
     expect(engine.evict(1, 1n, 1_000_000, 1)).to.be.greaterThan(0);
     expect(new Set(takeLosses())).to.deep.equal(new Set(['EVICTION']));
+  });
+
+  it('stay on when a thread stops waiting for elements', async () => {
+    const harness = makeHarness();
+    const arrival = Promise.withResolvers<void>();
+    new ArrivalWake(harness.arena, arrival.resolve).listen();
+    harness.engine.setEventMode('all');
+    run(harness, ['RPUSH', 'list', 'a']);
+    await arrival.promise;
+    run(harness, ['SET', 'a', '1']);
+    expect(takeChanges(harness)).to.deep.equal(['RPUSH list 0', 'SET a 0']);
   });
 });

@@ -13,6 +13,7 @@ const tables = [
   'reply-texts',
   'operation-codes',
   'event-codes',
+  'shared-words',
   'types',
   'build',
   'wide-addresses',

@@ -1,7 +1,8 @@
 /**
  * The structure of an arena:
  *
- *   64         Header: options, allocator, hash secrets, eviction, changed keys
+ *   64         Header: options, allocator, hash secrets, eviction
+ *   2,560      single words (../shared-words.ts), rings of changed keys
  *   4,064      in test builds, the rule that is broken (constants.ts)
  *   4,096      sections: one pair of cache lines for each thread (twin/sections.ts)
  *   12,544     texts of replies, CRC tables, command table; written once, by the set-up

@@ -10,7 +10,7 @@
  * wait for this section before the next write (split.ts). So the old owner remains valid until the
  * section ends. Code outside of a section must lock the shard and then load the owner again.
  */
-import { CELL_COUNT, DATABASES } from '../generated/constants';
+import { CELL_COUNT, DATABASES, SHARED_ARRIVAL_EVENT, SHARED_ARRIVAL_WAITERS } from '../generated/constants';
 import {
   ARRIVALS,
   CELL_COUNTERS,
@@ -86,20 +86,14 @@ export function countersOf(cell: Cell): CellCounters {
 }
 
 /**
- * The number of threads whose clients wait for elements. They wait on the next word, which rises with each arrival
- * (arrival-wake.ts).
- */
-const ARRIVAL_WAITERS: usize = 2568;
-
-/**
  * Counts a list or a sorted set that appears. Clients that wait for elements then run their commands again
- * (collections/blocking.ts).
+ * (collections/blocking.ts). Their threads wait on a word that rises with each arrival (arrival-wake.ts).
  */
 export function countArrival(cell: Cell): void {
   atomic.add<u32>(ARRIVALS + (<usize>idOfCell(cell) << 2), 1);
-  if (atomic.load<u32>(ARRIVAL_WAITERS) == 0) return;
-  atomic.add<u32>(ARRIVAL_WAITERS, 1, 4);
-  atomic.notify(ARRIVAL_WAITERS + 4, -1);
+  if (atomic.load<u32>(SHARED_ARRIVAL_WAITERS) == 0) return;
+  atomic.add<u32>(SHARED_ARRIVAL_EVENT, 1);
+  atomic.notify(SHARED_ARRIVAL_EVENT, -1);
 }
 export function arrivalsIn(cell: Cell): u32 {
   return atomic.load<u32>(ARRIVALS + (<usize>idOfCell(cell) << 2));

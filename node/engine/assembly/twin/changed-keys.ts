@@ -6,12 +6,18 @@
  * nobody listens. A name is written after the change has become visible. So a client
  * that has read the old value gets the name.
  *
- *    listeners of committed writes, listeners of writes to copies    at CHANGED_KEYS
+ *    listeners of committed writes, listeners of writes to copies    in shared-words.ts
  *    a KeyRing for each thread                                        at KEY_RINGS
  *
  *    entry of a ring    u32 length of the key, key, up to 3 unused bytes. JUMP: continue at the start of the ring
  */
-import { CHANGED_KEYS_BYTES, THREADS_MAX } from '../generated/constants';
+import {
+  CHANGED_KEYS_BYTES,
+  KEY_RINGS,
+  SHARED_COMMITTED_LISTENERS,
+  SHARED_COPY_LISTENERS,
+  THREADS_MAX,
+} from '../generated/constants';
 import { KIND_BUFFERS, Thread, UNIT_BITS } from '../arena-layout';
 import { allocate } from '../memory/allocator';
 import { copyBytes } from '../memory/bytes';
@@ -21,9 +27,6 @@ import { isInternalRecord } from './record-type';
 import { Shard } from './shard';
 import { entryAt, recordAfter, recordBefore } from './twin';
 
-/** Behind the state of eviction. */
-const CHANGED_KEYS: usize = 2560;
-const KEY_RINGS: usize = CHANGED_KEYS + 64;
 const KEY_RING_STRIDE: usize = 16;
 const JUMP: u32 = 0xffffffff;
 
@@ -46,14 +49,14 @@ export function changedKeysLayoutHolds(): bool {
 // @ts-ignore: decorator
 @inline
 export function hasKeyListeners(): bool {
-  return atomic.load<u32>(CHANGED_KEYS) != 0;
+  return atomic.load<u32>(SHARED_COMMITTED_LISTENERS) != 0;
 }
 
 /** Whether anybody listens to writes that this node applies to its copies. */
 // @ts-ignore: decorator
 @inline
 export function hasCopyListeners(): bool {
-  return atomic.load<u32>(CHANGED_KEYS, 4) != 0;
+  return atomic.load<u32>(SHARED_COPY_LISTENERS) != 0;
 }
 
 /** Reports the keys of a log that has just become visible. The caller holds the mutex. */

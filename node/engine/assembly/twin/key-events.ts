@@ -25,6 +25,7 @@ import {
   OP_DELETE,
   OP_SET,
   OP_TOUCH,
+  SHARED_EVENT_MODE,
 } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { keepEvent } from '../env';
@@ -33,19 +34,17 @@ import { isInternalRecord } from './record-type';
 import { Shard } from './shard';
 import { entryAt, recordAfter, recordBefore } from './twin';
 
-/** Behind the numbers of listeners (changed-keys.ts). */
-const EVENT_MODE: usize = 2568;
 /** Where a log entry contains its event. */
 const ENTRY_EVENT: usize = 26;
 
 // @ts-ignore: decorator
 @inline
 export function hasEvents(): bool {
-  return atomic.load<u32>(EVENT_MODE) != EVENTS_OFF;
+  return atomic.load<u32>(SHARED_EVENT_MODE) != EVENTS_OFF;
 }
 
 export function setEventMode(mode: u32): void {
-  atomic.store<u32>(EVENT_MODE, mode);
+  atomic.store<u32>(SHARED_EVENT_MODE, mode);
 }
 
 /** Returns the command that describes a typed operation in its event. */
@@ -79,7 +78,7 @@ export function keepLastEvent(shard: Shard, first: u32): void {
 
 /** Passes the events of a log that has just become visible to JavaScript. The caller holds the mutex. */
 export function reportEvents(thread: Thread, shard: Shard): void {
-  const onlyLosses = atomic.load<u32>(EVENT_MODE) == EVENTS_LOSSES;
+  const onlyLosses = atomic.load<u32>(SHARED_EVENT_MODE) == EVENTS_LOSSES;
   for (let index: u32 = 0; index < shard.logEntries; index++) {
     const entry = entryAt(shard, index);
     let event = <u32>load<u16>(entry, ENTRY_EVENT);
