@@ -160,4 +160,33 @@ describe('eviction', function () {
     expect(engine.run('DEL', 'k0', 'k1')).to.match(/^:|^-CROSSSLOT/);
     expect(engine.harness.engine.evictedKeys()).to.equal(0);
   });
+
+  it('evicts nothing for a reply of a transaction that fits into the free memory', () => {
+    const { harness } = new EvictingEngine('EvictLRU');
+    run(harness, ['SETRANGE', 'long', '1100000', 'x']);
+    run(harness, ['MULTI']);
+    run(harness, ['GET', 'long']);
+    expect(run(harness, ['EXEC']).length).to.be.above(1_100_000);
+    expect(harness.engine.bytesToEvict()).to.equal(0);
+  });
+
+  it('keeps keys after a refused allocation that can never fit', () => {
+    const engine = new EvictingEngine('EvictLRU');
+    engine.run('SET', 'old', '1');
+    expect(engine.harness.engine.allocateBuffer(budgetBytes)).to.equal(0);
+    engine.evict();
+    engine.run('SET', 'new', '1');
+    engine.evict();
+    expect([engine.has('old'), engine.has('new')]).to.deep.equal([true, true]);
+  });
+
+  it('forgets a refused allocation when no key is left to evict', () => {
+    const engine = new EvictingEngine('EvictTTL');
+    for (let index = 0; index < 20; index++) engine.run('SETRANGE', `k${index}`, '1000000', 'x');
+    expect(engine.harness.engine.allocateBuffer(16 << 20)).to.equal(0);
+    engine.evict();
+    engine.run('SET', 'new', '1', 'EX', '100');
+    engine.evict();
+    expect(engine.has('new')).to.equal(true);
+  });
 });

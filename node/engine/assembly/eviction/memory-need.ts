@@ -56,6 +56,14 @@ function freeUnits(): i32 {
   return <i32>header().budgetUnits - <i32>header().usedUnits;
 }
 
+/**
+ * The units to free for the longest refused allocation. It counts twice, because a waiting command is in memory, too.
+ * The budget limits this goal, so that eviction can reach it.
+ */
+function unitsForRefused(): u32 {
+  return min(evictionState().refusedUnits, header().budgetUnits / 3) * 2;
+}
+
 /** Units of slabs that their objects don't need. */
 function unneededUnits(): u32 {
   const needed = neededSlabUnits();
@@ -75,7 +83,7 @@ export function needsFreeUnits(): bool {
   const eviction = evictionState();
   if (eviction.policy == POLICY_REFUSE) return false;
   const spare = eviction.spareUnits;
-  const wanted = eviction.refusedUnits * 2 + spare - (spare >> 2);
+  const wanted = unitsForRefused() + spare - (spare >> 2);
   return freeUnits() < <i32>wanted && unneededUnits() > spare >> 2;
 }
 
@@ -118,7 +126,11 @@ export function bytesToEvict(): f64 {
     keys += evictableKeys(cell);
   }
   eviction.stuck = eviction.missingUnits != 0 && keys == 0 ? 1 : 0;
-  if (eviction.stuck != 0) wakeWriters();
+  if (eviction.stuck != 0) {
+    // The waiting writes fail now, so later keys must not be evicted for them.
+    eviction.refusedUnits = 0;
+    wakeWriters();
+  }
   if (keys == 0) return 0;
   return max<f64>((wanted / <f64>bytes / <f64>header().threads) * <f64>(1 << UNIT_BITS), STEP_BYTES);
 }
@@ -131,8 +143,7 @@ function measureMissing(bytes: u64): void {
   // These records have left the index and will soon be freed.
   const leaving = max<i64>(records - <i64>bytes, 0) >> UNIT_BITS;
   const free = freeUnits() + <i32>unneededUnits();
-  // A waiting command is in memory, too.
-  const refused = <i32>eviction.refusedUnits * 2;
+  const refused = <i32>unitsForRefused();
   if (free > refused + SLAB_UNITS) wakeWriters();
   // Until then, compaction turns free objects into free units.
   if (freeUnits() > refused + SLAB_UNITS) eviction.refusedUnits = 0;

@@ -47,6 +47,7 @@ import {
 } from '../commands/command-access';
 import { leadershipOf } from '../control';
 import { header, Thread } from '../arena-layout';
+import { mayUseReserve } from '../memory/runs';
 import { executeQueued, setCommitted } from '../resp/execute';
 import { connectionOf, parseCommand, PARSED } from '../resp/parse';
 import { REPLY_ROOM } from '../resp/command-runs';
@@ -147,7 +148,7 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   let result = runOrUndo(thread, transaction, shard);
   while (result == STOP_OUTPUT_FULL && bytes < TRANSACTION_REPLY_BYTES_MAX) {
     if (buffer != 0) dropBlob(thread, buffer);
-    bytes = bytes == 0 ? LONG_REPLY_BYTES : TRANSACTION_REPLY_BYTES_MAX;
+    bytes = nextReplyBytes(bytes);
     buffer = makeBuffer(thread, bytes);
     thread.out = buffer;
     thread.outLimit = buffer + bytes - OUTPUT_SLACK_BYTES;
@@ -169,6 +170,17 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   }
   if (buffer != 0) dropBlob(thread, buffer);
   return failQueue(thread, result);
+}
+
+/**
+ * Returns the length of the buffer that follows one of `bytes`. The longest buffer saves runs. But if memory is short,
+ * it would evict keys or fail, although the replies may not need it.
+ */
+function nextReplyBytes(bytes: u32): u32 {
+  if (bytes == 0) return LONG_REPLY_BYTES;
+  let next: u32 = TRANSACTION_REPLY_BYTES_MAX;
+  while (next > bytes * 2 && !mayUseReserve(next)) next >>= 1;
+  return next;
 }
 
 /** Writes the error for a queue that was rolled back, unless it has to wait. */
