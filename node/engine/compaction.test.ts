@@ -1,8 +1,16 @@
+import { keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { engineLimits } from './limits.ts';
-import { expectNoLeak, type Harness, makeHarness, run } from './testing/engine-harness.ts';
+import {
+  compactWhole,
+  expectNoLeak,
+  type Harness,
+  makeHarness,
+  run,
+  runBytes,
+} from './testing/engine-harness.ts';
 import { poisonModule } from './testing/variants.ts';
 
 const heapBytes = 27 << 20;
@@ -149,5 +157,26 @@ describe('scattered free memory', function () {
       }),
       { numRuns: 5, endOnFailure: true },
     );
+  });
+
+  it('shrinks the many tables that rollbacks leave on one side', () => {
+    const harness = makeHarness({ shards: 1, budgetBytes: 64 << 20, reservedBytes: 400 << 20 });
+    const cells = new Set(Array.from({ length: 330 }, (_, cell) => cell));
+    for (let tag = 0; cells.size > 0; tag++) {
+      if (!cells.delete(keyToSlot(`${tag}`) >> 4)) continue;
+      run(harness, ['MULTI']);
+      // Different numbers of tables let a slice end in the middle of a cell.
+      for (const [part, length] of (tag % 7 === 0 ? [2000] : [4000, 4000]).entries()) {
+        const keys = Array.from({ length }, (_, index) => `{${tag}}${'ab'[part]}${index}`);
+        const pairs = keys.map((key) => `$${key.length}\r\n${key}\r\n$1\r\n1\r\n`).join('');
+        runBytes(harness, Buffer.from(`*${length * 2 + 1}\r\n$4\r\nMSET\r\n${pairs}`));
+      }
+      run(harness, ['SETRANGE', `{${tag}}`, '1000000', 'x']);
+      for (let count = 0; count < 40; count++) run(harness, ['EXPIRE', `{${tag}}`, '100']);
+      expect(run(harness, ['EXEC'])).to.match(/^-/);
+    }
+    const { used } = harness.engine.memoryStatistics();
+    compactWhole(harness);
+    expect(harness.engine.memoryStatistics().used).to.be.below(used / 2);
   });
 });

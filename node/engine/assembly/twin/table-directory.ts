@@ -12,7 +12,7 @@ import { allocate, free } from '../memory/allocator';
 import { grossBytes } from '../memory/classes';
 import { toAddress, toReference } from '../memory/references';
 import { isClosed } from '../memory/slabs';
-import { MOVED_DIRECTORY, MOVED_TABLE, noteMoved } from './moved';
+import { mayMoveMore, MOVED_DIRECTORY, MOVED_TABLE, noteMoved } from './moved';
 import {
   addressOfTable,
   bytesOfTable,
@@ -359,7 +359,8 @@ function shrunkGroups(table: Table): u32 {
  *
  * Readers can use the side in the meantime. They see either the old table or the new one, with the
  * same entries. The old tables are freed later (moved.ts). Both sides must be equal, and the caller
- * holds the mutex. If there is no memory for a copy, the table stays.
+ * holds the mutex. If there is no memory for a copy, the table stays. If the slice is full, the
+ * caller repeats the range.
  */
 export function renewTables(thread: Thread, side: Side, hash: u64, last: u64): void {
   let at = hash;
@@ -370,6 +371,8 @@ export function renewTables(thread: Thread, side: Side, hash: u64, last: u64): v
     while (addressOfTable(table) != 0) {
       const groups = shrunkGroups(table);
       if (groups != table.groups || isClosed(addressOfTable(table))) {
+        // After a rollback, one side can have any number of tables where the other has one.
+        if (!mayMoveMore(thread)) return;
         const renewed = copyTable(thread, table, groups, false);
         if (addressOfTable(renewed) == 0) return;
         if (addressOfTable(before) == 0) setDirectoryEntries(side, at, renewed, renewed.depth);
