@@ -279,6 +279,8 @@ export class Thread {
   pageSide: usize;
   /** A change that the current command doesn't describe, for its event (CHANGE_…); 0: the command describes it. */
   changeKind: i32;
+  /** `heldNewBytes` before the current script. */
+  scriptNewBytes: u32;
 }
 
 /** The structure `Thread` ends before this address. */

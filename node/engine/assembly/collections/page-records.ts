@@ -44,6 +44,8 @@ import { changeReference } from '../twin/twin';
 import { INLINE_VALUE_BYTES_MAX } from '../generated/constants';
 import { recordIn } from '../twin/hash-table';
 
+/** The page number of the records of purge-trees.ts. No page has it. */
+export const CUT_TREES: u32 = u32.MAX_VALUE - 1;
 /** Whether the last look-up is no longer valid. */
 const NOTHING: u32 = u32.MAX_VALUE;
 
@@ -263,7 +265,8 @@ export function storePageRecord(collection: usize, record: usize, must: bool): b
   const sequence = state.sequence;
   setType(record, TYPE_PAGE);
   setVersion(record, sequence);
-  const admitted = fitsBatch(thread, record) && (must || mayTakeMemory(shard));
+  // The record of cut trees has at most 512 bytes, and storing it must not fail.
+  const admitted = (state.page == CUT_TREES || fitsBatch(thread, record)) && (must || mayTakeMemory(shard));
   state.slotEntries = NOTHING;
   if (admitted && changeReference(thread, shard, cell, state.hash, before, record, sequence, must, state.slot)) {
     return true;

@@ -16,10 +16,8 @@ import { hiddenSide } from '../twin/twin';
 import { isFar, pageOfFar } from './far-items';
 import { OrderTree } from './order-tree';
 import { itemEnd } from './page';
-import { beginCollection, clearPage, collectionAt, pageAt, pageLength, storePageRecord } from './page-records';
+import { beginCollection, clearPage, collectionAt, CUT_TREES, pageAt, pageLength, storePageRecord } from './page-records';
 
-/** The page number of these records. No page has it. */
-export const CUT_TREES: u32 = u32.MAX_VALUE - 1;
 const ENTRY_BYTES: u32 = 12;
 /** With a path through all levels, the stack fits into the 512 bytes of `joinScratch`. */
 const TREES_MAX: u32 = 30;

@@ -18,13 +18,14 @@ import {
   clearPage,
   Collection,
   collectionAt,
+  CUT_TREES,
   MEMBER_PAGES,
   MEMBER_PAGES_PLACE,
   pageLength,
   storedValue,
   storePageRecord,
 } from './page-records';
-import { CUT_TREES, purgeTrees } from './purge-trees';
+import { purgeTrees } from './purge-trees';
 
 /** The page number of purge records. No page has it. */
 const PURGE: u32 = u32.MAX_VALUE;

@@ -154,6 +154,7 @@ export function beginScript(id: u32, slot: i32, writes: bool): i32 {
   if (holdsMutex(thread, shard)) {
     thread.scriptEntries = shard.logEntries;
     thread.scriptSequence = shard.sequence;
+    thread.scriptNewBytes = thread.heldNewBytes;
     thread.side = hiddenSide(shard);
   } else if (!isQueued) {
     thread.side = visibleSide(shard);
@@ -173,6 +174,7 @@ export function undoScript(id: u32): void {
   if (thread.scriptShard == 0 || !holdsMutex(thread, shard)) return;
   rollbackEntries(thread, shard, thread.scriptEntries);
   shard.sequence = thread.scriptSequence;
+  thread.heldNewBytes = thread.scriptNewBytes;
 }
 
 /**

@@ -198,6 +198,7 @@ function runOrUndo(thread: Thread, transaction: Transaction, shard: Shard): i32 
   const entries = isWriter ? shard.logEntries : 0;
   const sequence: u64 = isWriter ? shard.sequence : 0;
   const publications = thread.publications;
+  const newBytes = thread.heldNewBytes;
   thread.ownBitmap = 0;
   const result = runCommands(thread, transaction, shard, isWriter);
   thread.errors = 0;
@@ -205,6 +206,7 @@ function runOrUndo(thread: Thread, transaction: Transaction, shard: Shard): i32 
   if (result != PROCEED && isWriter) {
     rollbackEntries(thread, shard, entries);
     shard.sequence = sequence;
+    thread.heldNewBytes = newBytes;
   }
   return result;
 }
