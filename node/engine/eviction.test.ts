@@ -1,6 +1,7 @@
 import type { EvictionPolicy } from '@r-db/proto/eviction-policies.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { attachEngine } from './engine.ts';
 import { compactWhole, frame, type Harness, makeHarness, run } from './testing/engine-harness.ts';
 import { Stop } from './types.ts';
 
@@ -188,5 +189,19 @@ describe('eviction', function () {
     engine.run('SET', 'new', '1', 'EX', '100');
     engine.evict();
     expect(engine.has('new')).to.equal(true);
+  });
+
+  it('keeps the uses of a key if the clock of a thread is behind', () => {
+    const ahead = makeHarness({ threads: 2 });
+    const engine = attachEngine(ahead.arena, 1);
+    const behind = { ...ahead, engine, connection: engine.openConnection() };
+    engine.setEvictionPolicy('EvictLFU', spareBytes);
+    const decayMs = 20 * 65_536;
+    const readUses = (): number => Number(run(ahead, ['OBJECT', 'FREQ', 'a'], decayMs).slice(1));
+    run(ahead, ['SET', 'a', '1'], decayMs);
+    for (let count = 0; count < 1000; count++) run(ahead, ['GET', 'a'], decayMs);
+    const uses = readUses();
+    run(behind, ['GET', 'a'], decayMs - 1);
+    expect(readUses()).to.be.at.least(uses);
   });
 });

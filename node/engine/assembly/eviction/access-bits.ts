@@ -64,10 +64,17 @@ function decayTime(thread: Thread): u32 {
   return <u32>(thread.nowMs >> DECAY_BITS) & DECAY_MASK;
 }
 
+/** Returns the decay time for a record. It never goes back, although the clock of another thread can be slightly ahead. */
+function decayTimeFor(thread: Thread, word: u32): u32 {
+  const now = decayTime(thread);
+  const stored = (word >> 8) & DECAY_MASK;
+  return stored == ((now + 1) & DECAY_MASK) ? stored : now;
+}
+
 /** Returns the number of uses. It falls by 1 in each step of the decay time. */
 function usesIn(thread: Thread, word: u32): u32 {
   const uses = word & 255;
-  const steps = (decayTime(thread) - (word >> 8)) & DECAY_MASK;
+  const steps = (decayTimeFor(thread, word) - (word >> 8)) & DECAY_MASK;
   return uses > steps ? uses - steps : 0;
 }
 
@@ -75,7 +82,7 @@ function countUse(thread: Thread, word: u32): u32 {
   let uses = usesIn(thread, word);
   const step = uses > FIRST_USES ? (uses - FIRST_USES) * USES_FACTOR + 1 : 1;
   if (uses < 255 && nextRandom(thread) % step == 0) uses++;
-  return (decayTime(thread) << 8) | uses;
+  return (decayTimeFor(thread, word) << 8) | uses;
 }
 
 /** xorshift32 */
