@@ -84,4 +84,24 @@ describe('fields that expire', function () {
     expect(harness.engine.expiredFields()).to.equal(4000);
     expectNoLeak(harness);
   });
+
+  it('do not stop the sweep if there is no memory for their pages', () => {
+    const harness = makeHarness({ shards: 1, budgetBytes: 64 << 20, reservedBytes: 400 << 20 });
+    const send = (line: string): string => run(harness, line.split(' '));
+    const fields = Array.from({ length: 300 }, (_, index) => `f${index}`);
+    for (let index = 0; index < 20; index++) {
+      send(`HSET h${index} b ${'v'.repeat(900_000)} ${fields.join(' 1 ')} 1`);
+      send(`HEXPIRE h${index} 1 FIELDS 300 ${fields.join(' ')}`);
+    }
+    let key = 0;
+    while (send(`SET k${key} ${'v'.repeat(2000)} EX 100`) === '+OK\r\n') key++;
+    // Longer names use up the reserve.
+    key = 0;
+    while (send(`RENAME k${key} {k${key}}${'v'.repeat(3000)}`) === '+OK\r\n') key++;
+    for (let round = 0; round < 500; round++) {
+      harness.engine.sweep([0], 512, 2_000_000);
+      compactWhole(harness);
+    }
+    expect(harness.engine.memoryStatistics().used).to.be.below(30 << 20);
+  });
 });

@@ -132,6 +132,7 @@ export function sweepCell(thread: Thread, shard: Shard, cell: Cell, recordsMax: 
 function sweepTable(thread: Thread, shard: Shard, cell: Cell, hash: u64, recordsMax: u32): u32 {
   const side = sideOf(cell, hiddenSide(shard));
   let removed: u32 = 0;
+  let hasRoomForPages: bool = true;
   let table = tableOf(side, hash);
   while (true) {
     const slots: u32 = table.expiring == 0 ? 0 : table.groups << 4;
@@ -140,9 +141,11 @@ function sweepTable(thread: Thread, shard: Shard, cell: Cell, hash: u64, records
       const record = recordAt(table, index);
       if (record == 0 || !isExpired(record, thread.nowMs)) continue;
       if (isInternalRecord(record) && isExpiredPage(record)) {
-        expirePage(thread, shard, cell, record);
+        // Without memory, pages wait for the next walk. This one must go on, because other records can free some.
+        if (!hasRoomForPages) continue;
+        hasRoomForPages = expirePage(thread, shard, cell, record);
         isMoved = true;
-        removed += KEYS_OF_PAGE;
+        if (hasRoomForPages) removed += KEYS_OF_PAGE;
         continue;
       }
       if (isInternalRecord(record)) {

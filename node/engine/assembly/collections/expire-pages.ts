@@ -72,8 +72,8 @@ export function isExpiredPage(record: usize): bool {
   return expiryOf(record) != 0;
 }
 
-/** Removes the expired fields of a page. This can move the slots of other records. */
-export function expirePage(thread: Thread, shard: Shard, cell: Cell, record: usize): void {
+/** Removes the expired fields of a page. This can move the slots of other records. False: no room for the new page. */
+export function expirePage(thread: Thread, shard: Shard, cell: Cell, record: usize): bool {
   const number = load<u64>(keyOf(record));
   const page = load<u32>(keyOf(record), 8);
   const collection = beginCollection(thread, SWEPT, number, sideOf(cell, hiddenSide(shard)));
@@ -86,10 +86,11 @@ export function expirePage(thread: Thread, shard: Shard, cell: Cell, record: usi
       selectPage(target, page);
       const isStored = removeGone(thread, target) && storeHead(thread, target, expiryOrNone(target.record));
       if (!isStored) rollbackEntries(thread, shard, entries);
-      return;
+      return isStored;
     }
   }
   // The key has been deleted or has expired, so the page is garbage.
   clearPage(collection, page);
   shard.sequence++;
+  return true;
 }
