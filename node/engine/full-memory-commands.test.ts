@@ -93,4 +93,14 @@ describe('commands without the flag denyoom', () => {
     expect(send(harness, 'XACK x g 1-0')).to.equal(':1\r\n');
     expect(send(harness, 'XDEL x 1-0')).to.equal(':1\r\n');
   });
+
+  it('RENAME refuses a longer name if a follower has no reserve', () => {
+    const harness = makeHarness({ shards: 1 });
+    send(harness, 'SET {k}a 1');
+    fillFollower(harness);
+    expect(send(harness, 'RENAME {k}a {k}aa')).to.equal('+OK\r\n');
+    fillFollower(harness, true);
+    expect(send(harness, 'RENAME {k}aa {k}aaa')).to.match(/^-OOM/);
+    expect(send(harness, 'RENAME {k}aa {k}bb')).to.equal('+OK\r\n');
+  });
 });

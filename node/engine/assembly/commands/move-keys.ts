@@ -25,6 +25,7 @@ import { copyPages } from '../collections/copy-pages';
 import { moveOwner } from '../collections/expire-pages';
 import { widthOf } from '../collections/page';
 import { collectionAt } from '../collections/page-records';
+import { followersHaveReserve } from '../gate';
 import { equalBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
 import { keyBytesOf } from '../memory/key-length';
@@ -106,8 +107,9 @@ export function rename(thread: Thread, onlyNew: bool): i32 {
     const record = recordIn(slot);
     const sequence = shard.sequence + 1;
     const entries = shard.logEntries;
-    // As in Redis, this can exceed the budget, because the old key is removed.
-    const must = mayPassBudget(footprint(record));
+    // As in Redis, this can exceed the budget, because the old key is removed. A longer name also needs room on followers.
+    const grows = keyBytesOf(argumentLength(thread, 2)) > keyBytesOf(argumentLength(thread, 1));
+    const must = mayPassBudget(footprint(record)) && (!grows || followersHaveReserve(shard));
     const renamed = recordLike(thread, argumentAt(thread, 2), argumentLength(thread, 2), record, expiryOrNone(record), must);
     if (!storeTarget(thread, shard, cell, renamed, sequence, must)) return failOutOfMemory(thread);
     // The new key can have moved the old one in its table.
