@@ -69,6 +69,12 @@ export class TlsAcceptor {
   /** Takes over a socket that is paused and has not read (`pauseOnConnect`). */
   accept(socket: Socket, listener: TlsListener): void {
     const name = nameOf(socket);
+    // Sockets that the client has reset have no remote address, so their names are equal.
+    if (this.#pending.has(name)) {
+      socket.destroy();
+      listener.onFailure();
+      return;
+    }
     const pending: Pending = { listener, allowHalfOpen: socket.allowHalfOpen };
     this.#pending.set(name, pending);
     // A client that leaves during the handshake is gone.
