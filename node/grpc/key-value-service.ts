@@ -106,35 +106,35 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
   const { closing, clock } = context;
   const user = userOf(context, call);
   const requests = (call as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
-  const closed = onceAborted(closing);
-  try {
-    while (!closing.aborted) {
-      const next = await Promise.race([requests.next(), closed.promise]);
-      if (next === undefined || next.done) break;
-      const { tag, batch, timeoutMs } = decodeRequest(next.value, decodeStreamRequest);
-      const patience = {
-        deadlineMs: clock.monotonicMs() + (timeoutMs ?? parkMsMax),
-        cancelled: () => call.cancelled,
-        user,
-      };
-      const answer =
-        batch === undefined
-          ? operationError('INVALID', 'batch must be set')
-          : await runEncodedBatch(context, batch, patience);
-      if (!(await writeMessage(call, encodeStreamAnswer(answer, tag)))) return;
-    }
-    call.end();
-  } finally {
-    closed.forget();
+  while (!closing.aborted) {
+    const next = await readUnlessAborted(requests, closing);
+    if (next === undefined || next.done) break;
+    const { tag, batch, timeoutMs } = decodeRequest(next.value, decodeStreamRequest);
+    const patience = {
+      deadlineMs: clock.monotonicMs() + (timeoutMs ?? parkMsMax),
+      cancelled: () => call.cancelled,
+      user,
+    };
+    const answer =
+      batch === undefined
+        ? operationError('INVALID', 'batch must be set')
+        : await runEncodedBatch(context, batch, patience);
+    if (!(await writeMessage(call, encodeStreamAnswer(answer, tag)))) return;
   }
+  call.end();
 }
 
-/** Resolves when the signal aborts. `forget` removes the listener. */
-function onceAborted(signal: AbortSignal): { promise: Promise<undefined>; forget: () => void } {
+/** Returns undefined if the signal aborts first. */
+async function readUnlessAborted(requests: AsyncIterator<Uint8Array>, signal: AbortSignal) {
+  // Each read needs its own promise, because a pending one keeps the results of all its races.
   const { promise, resolve } = Promise.withResolvers<undefined>();
   const onAbort = (): void => resolve(undefined);
   signal.addEventListener('abort', onAbort);
-  return { promise, forget: () => signal.removeEventListener('abort', onAbort) };
+  try {
+    return await Promise.race([requests.next(), promise]);
+  } finally {
+    signal.removeEventListener('abort', onAbort);
+  }
 }
 
 function singleResponse<C extends Case>(
