@@ -280,7 +280,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
    * failure can bring back only the last one, and leaves no gap.
    */
   async #removeFiles(synced: number): Promise<void> {
-    const needed = this.#index.neededFrom(synced);
+    // A new copy can begin behind `synced` while files are removed.
+    const needed = Math.min(this.#index.neededFrom(synced), synced);
     const { disk, folder, onWarning } = this.#options;
     if (this.#isRemoving) return;
     this.#isRemoving = true;
