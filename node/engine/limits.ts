@@ -202,7 +202,7 @@ export const engineLimits = {
   scoreOperationElementsMax: 16_384,
   /** The length of these members together. Hashing them takes about 10 ms. */
   combinedBytesMax: 33_554_432,
-  /** Consumer groups of all streams of one XREADGROUP. Searching and copying them takes about 20 ms. */
+  /** Consumer groups of all streams of one XREADGROUP. It searches and copies them in one step. */
   readGroupsBytesMax: 33_554_432,
   /** Members that GEOSEARCH and its relatives find in an area. With all details, this takes 5 ms. */
   placesFoundMax: 8192,

@@ -1,6 +1,6 @@
 /**
- * Finds the end of one command. The engine normally does this. JavaScript needs it only to skip a
- * command that waited too long for its shard, or to run exactly one command (CLIENT REPLY SKIP).
+ * Finds the end of one command. The engine normally does this. JavaScript needs it to skip a
+ * command, or to run exactly one.
  * It doesn't validate the frame. The engine executes or refuses each one that is complete here.
  */
 const star = 0x2a;

@@ -106,7 +106,7 @@ export const serverLimits = {
   queuedShortBytes: 64 * kibibyte,
   /** The JavaScript objects of a queued command. Smaller: short commands exceed the memory limit. */
   queuedObjectBytes: 256,
-  /** Share of the data budget for their other commands. Small, because EXEC copies them. */
+  /** Share of the data budget for commands beyond that heap. Small, because EXEC copies them. */
   queuedArenaShare: 1 / 16,
   /** These commands share blocks of at least this length. Larger: fewer transactions fit. */
   queuedBlockBytes: 256 * kibibyte,

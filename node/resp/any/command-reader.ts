@@ -117,6 +117,7 @@ export class CommandReader {
     }
     if (at >= this.#length) return incomplete;
     const first = this.#at + 1;
+    // The engine refuses leading zeros and empty numbers, too.
     const isNumber = bytes[first] === 0x30 ? at === first + 1 : at > first;
     if (!isNumber || bytes[at] !== carriageReturn) return invalid;
     if (at + 1 >= this.#length) return incomplete;

@@ -10,7 +10,7 @@ const nothing = new Uint8Array(0);
 const noRoom =
   '-BUSY the memory for open transactions is full: try again later, or send a pipeline without MULTI\r\n';
 
-/** In a block, the room for the objects stays unused. So they take their memory from the data, too. */
+/** Includes the command's objects on the heap. A block leaves these bytes empty, only to count them. */
 const bytesOf = ({ length }: Uint8Array): number => length + serverLimits.queuedObjectBytes;
 
 export class TransactionMemory {

@@ -297,7 +297,7 @@ function withTopology(
 
 /**
  * Clients ask for the slots (rueidis) or the state (JuiceFS) to detect a cluster, and then use other keys or commands.
- * But another database than 0 is like a single Redis. The error has exactly its text, because hiredis-cluster compares it.
+ * But another database than 0 is like a single Redis. hiredis-cluster expects exactly the error of such a server.
  */
 function refuseInOtherDatabase({ connection, reply }: Call): boolean {
   const { isForwarded, database } = connection.client;

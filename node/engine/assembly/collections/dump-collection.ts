@@ -23,6 +23,7 @@ export function collectionBytesMax(thread: Thread, record: usize, side: Side): u
   setPage(thread, target, record);
   if (!canList(target, widthOf(typeOf(record)))) return 0;
   if (typeOf(record) == TYPE_STREAM) return streamBytesMax(target);
+  // The stored length can't size a buffer: it is an estimate for lists, and wraps at 4 GiB.
   const bytes = target.collection == 0 ? <u32>(target.end - target.page) : measureItems(target);
   return bytes > LISTED_BYTES_MAX ? 0 : bytes * GROWTH_MAX + 32;
 }

@@ -157,7 +157,7 @@ function rollbackCall(thread: Thread, stop: i32): void {
   // JavaScript will never see this pin, so release it.
   if (stop == STOP_LONG_VALUE) dropBlob(thread, thread.address);
   dropPieces(thread, connectionOf(thread));
-  // It belongs to a later command than the one that is parsed next.
+  // The parser returns to an earlier command, so its checkpoint no longer applies.
   connectionOf(thread).checkpoint = 0;
   thread.executed = 0;
   thread.position = thread.committedPosition;
