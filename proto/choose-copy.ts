@@ -24,7 +24,7 @@ export interface StoredCopyName {
 /**
  * Returns the best copy of a member of the set; undefined if there is none. `names`: those of all
  * nodes, for this shard. Every member held all committed writes. But after a power failure, some lack
- * more of the last ones than others.
+ * more of the last ones than others. Among equal copies, the first one is the best.
  */
 export function chooseCopy(
   { inSync, generation }: Pick<ShardLeaseContent, 'inSync' | 'generation'>,

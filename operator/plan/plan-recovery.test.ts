@@ -15,7 +15,8 @@ const short = copy('demo-1', 4, 10);
 const outside = copy('demo-2', 3, 5, 'b');
 
 describe('the plan of a recovery', () => {
-  const content = { inSync: [long.member, short.member], generation: 1, epoch: 4 };
+  const assignment = ['demo-1', 'demo-0'];
+  const content = { assignment, inSync: [long.member, short.member], generation: 1, epoch: 4 };
   const plan = (
     copies: readonly (StoredCopyName | string)[],
     options: Partial<RecoveryInput> = {},
@@ -31,6 +32,28 @@ describe('the plan of a recovery', () => {
   it('takes the best copy when all members have read their volumes', () => {
     expect(plan([short, long])).to.deep.equal({ kind: 'recover', copy: long, missing: [] });
     expect(plan([short, 'demo-0'])).to.deep.equal({ kind: 'recover', copy: short, missing: [] });
+  });
+
+  it('keeps its choice among equal copies, in whichever order the nodes answer', () => {
+    const equal = [long, copy('demo-1', 4, 20)];
+    // The copies are in the set, outside of it, or newer than the Lease.
+    for (const lease of [{}, { inSync: [outside.member] }, { epoch: 3 }]) {
+      for (const chosen of equal) {
+        const recovering = { ...content, ...lease, recoverFrom: chosen.member };
+        expect(plan([...equal, 'demo-2'], { content: recovering })).to.deep.equal({
+          kind: 'recover',
+          copy: chosen,
+          missing: [],
+        });
+      }
+    }
+    const worse = { ...content, recoverFrom: short.member };
+    expect(plan([short, long], { content: worse })).to.include({ copy: long });
+  });
+
+  it('takes the copy of the preferred leader if no other one is better', () => {
+    const preferred = copy('demo-1', 4, 20);
+    expect(plan([long, preferred])).to.include({ copy: preferred });
   });
 
   it('waits for the volumes of all members, and longer while it knows no copy', () => {

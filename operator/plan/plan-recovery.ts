@@ -15,7 +15,10 @@ import { limits } from '../limits.ts';
 import type { TotalLoss } from '../rdbcluster.ts';
 
 export interface RecoveryInput {
-  readonly content: Pick<ShardLeaseContent, 'inSync' | 'generation' | 'epoch' | 'recoverFrom'>;
+  readonly content: Pick<
+    ShardLeaseContent,
+    'assignment' | 'inSync' | 'generation' | 'epoch' | 'recoverFrom'
+  >;
   /** The stored copies of this shard, by node. Nodes that have not read their volume are missing. */
   readonly copies: ReadonlyMap<string, readonly StoredCopyName[]>;
   readonly totalLoss: TotalLoss;
@@ -43,8 +46,8 @@ export type Recovery =
   | { readonly kind: 'lost' };
 
 export function planRecovery(input: RecoveryInput): Recovery {
-  const { content, copies, totalLoss, isAccepted, waitedMs } = input;
-  const names = [...copies.values()].flat();
+  const { content, totalLoss, isAccepted, waitedMs } = input;
+  const names = sortByPreference(input);
   const newest = names.toSorted(newestFirst)[0];
   const isOutdated = newest !== undefined && newest.epoch > content.epoch;
   const best = isOutdated ? undefined : chooseCopy(content, names);
@@ -66,6 +69,18 @@ export function planRecovery(input: RecoveryInput): Recovery {
   if (isCertain || isAccepted || isChosen) return { kind: 'recover', copy, missing };
   if (totalLoss === 'Hold') return { kind: 'hold', copy, missing };
   return best === undefined && !isOutdated ? { kind: 'lost' } : { kind: 'recover', copy, missing };
+}
+
+/**
+ * This order decides among equal copies, which are usual. The chosen copy comes first, because each new
+ * choice begins the loading again. The preferred leader comes next, so that all nodes share the work.
+ */
+function sortByPreference({ content, copies }: RecoveryInput): StoredCopyName[] {
+  const rankOf = ({ member }: StoredCopyName): number => {
+    if (sameMember(content.recoverFrom, member)) return 0;
+    return member.node === content.assignment[0] ? 1 : 2;
+  };
+  return [...copies.values()].flat().sort((left, right) => rankOf(left) - rankOf(right));
 }
 
 /** Returns the nodes of members that have not read their volumes since the loss. */
