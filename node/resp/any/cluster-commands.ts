@@ -30,6 +30,7 @@ import { pubsub } from './cluster-pubsub.ts';
 import { saveCommands } from './cluster-save.ts';
 import { copyKey, moveKey } from './copy-databases.ts';
 import { encodeCommand } from './encode-command.ts';
+import { errorOfWrite } from './partial-writes.ts';
 import { numberOf } from './split-command.ts';
 
 const { clusterKeysBytesMax } = serverLimits;
@@ -98,12 +99,12 @@ const scan: ClusterCommand = (call) => {
 /** Each leader deletes the keys of its shard. */
 const flushAll: ClusterCommand = async (call) => {
   const replies = await askAllShards(call, call.words);
-  return errorIn(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
+  return errorOfWrite(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
 };
 
 const flushDatabase: ClusterCommand = async (call) => {
   const replies = await askDatabase(call);
-  return errorIn(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
+  return errorOfWrite(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
 };
 
 /** One client after the other collects the keys of all shards, so their memory is bounded. */

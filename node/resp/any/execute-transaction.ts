@@ -3,11 +3,12 @@
  * slot gets a transaction of its own, and EXEC has the replies in the order of the commands. Each of these transactions is
  * atomic, but the others are executed even if one fails.
  */
-import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { AnyTransaction, QueuedCommand } from './any-transaction.ts';
 import { encodeCommand } from './encode-command.ts';
+import { isUnknown } from './partial-writes.ts';
 import { replyEnd } from './reply-end.ts';
+import { notServed } from './request-errors.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
 import { explainSeveralSlots } from './several-slots.ts';
 import type { WatchedKeys } from './watched-keys.ts';
@@ -20,7 +21,6 @@ const star = 0x2a;
 const noRoom = Buffer.from(
   '-OOM the command was executed, but there is no memory for the replies of its slot: read long values outside of MULTI\r\n',
 );
-const notServed = Buffer.from(messages.CLUSTER_DOWN);
 
 export interface ExecuteOptions extends Pick<ClientRequest, 'protocol' | 'database' | 'keys'> {
   readonly router: RequestRouter;
@@ -142,7 +142,7 @@ class SlotTransactions {
   readonly #replies: Uint8Array[][];
   /** The reason if no part was executed. */
   #error: Uint8Array | undefined;
-  #isExecuted = false;
+  #mayBeExecuted = false;
   #next = 0;
   #inFlight = 0;
   #heldBytes = 0;
@@ -184,23 +184,24 @@ class SlotTransactions {
 
   #takeReplies(part: SlotPart, all: Uint8Array): void {
     const { router } = this.#options;
-    if (router.isCrowded && this.#heldBytes + all.length > serverLimits.anyRepliesBytes) {
+    const replies = splitReplies(all);
+    const last = replies.at(-1) ?? notServed;
+    const isExecuted = last[0] === star;
+    this.#mayBeExecuted ||= isExecuted || isUnknown(last);
+    const isTooLong = this.#heldBytes + all.length > serverLimits.anyRepliesBytes;
+    if (isExecuted && isTooLong && router.isCrowded) {
       // These replies would wait for others, which could then wait for room.
       router.release(all.length);
-      this.#isExecuted = true;
       this.#setAll(part, noRoom);
       return;
     }
     this.#heldBytes += all.length;
-    const replies = splitReplies(all);
-    const last = replies.at(-1) ?? notServed;
-    if (last[0] !== star) {
+    if (!isExecuted) {
       const error = replies.length === 0 ? notServed : replyToExec(replies);
       this.#error ??= error;
       this.#setAll(part, error);
       return;
     }
-    this.#isExecuted = true;
     let at = last.indexOf(0x0a) + 1;
     for (const { position, place } of part.places) {
       const next = replyEnd(last, at);
@@ -217,7 +218,7 @@ class SlotTransactions {
 
   #finish(): void {
     const { transaction, onReply } = this.#options;
-    if (!this.#isExecuted && this.#error !== undefined) {
+    if (!this.#mayBeExecuted && this.#error !== undefined) {
       onReply(this.#error, this.#heldBytes);
       return;
     }

@@ -7,6 +7,7 @@ import { serverLimits } from '../../runtime/limits.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import { isError } from './ask-leader.ts';
 import { ClientChunk } from './client-chunk.ts';
+import { errorOfWrite } from './partial-writes.ts';
 import { readChunk } from './read-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
 import { addNumbers, numberOf } from './split-command.ts';
@@ -41,7 +42,9 @@ export async function runInSteps(options: StepsOptions, command: Uint8Array): Pr
       // The next step would wait for room that this command holds.
       if (heldBytes > serverLimits.anyRepliesBytes && router.isCrowded) return noRoom;
       const reply = runner.owner.isClosed ? noReply : await runStep(options, step);
-      if (isError(reply)) return reply;
+      if (isError(reply)) {
+        return row.flags.includes('write') ? (errorOfWrite([...replies, reply]) ?? reply) : reply;
+      }
       replies.push(reply);
       router.hold(reply.length);
       heldBytes += reply.length;

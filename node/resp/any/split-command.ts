@@ -5,6 +5,7 @@
 import { type CommandRow, commands } from '../../engine/redis-commands.ts';
 import type { CommandReader } from './command-reader.ts';
 import { encodeCommand } from './encode-command.ts';
+import { errorOfWrite } from './partial-writes.ts';
 import { replyEnd } from './reply-end.ts';
 
 /** The keys of a command that are in one slot. */
@@ -83,7 +84,7 @@ const merges: ReadonlyMap<string, Merge> = new Map([
  * needs them in one. Then the leader of the first key decides.
  */
 export function splitCommand(
-  { name, firstKey, step }: CommandRow,
+  { name, flags, firstKey, step }: CommandRow,
   reader: CommandReader,
 ): SplitCommand | undefined {
   const merge = reader.count > firstKey + step ? merges.get(name) : undefined;
@@ -108,7 +109,8 @@ export function splitCommand(
     ]),
     places: indexes.map((index) => (index - firstKey) / step),
   }));
-  return { parts, merge };
+  if (!flags.includes('write')) return { parts, merge };
+  return { parts, merge: (replies) => errorOfWrite(replies) ?? merge(replies, parts) };
 }
 
 /** Returns the number of an integer reply. */

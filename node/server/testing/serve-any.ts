@@ -24,6 +24,7 @@ import { TestCommits } from './test-commits.ts';
 
 export interface AnyNodes extends AsyncDisposable {
   readonly nodes: readonly Served[];
+  readonly routers: readonly RequestRouter[];
   /** The ports `any`. */
   readonly ports: readonly number[];
   /** Let the writes of a node wait for commits. */
@@ -106,6 +107,7 @@ export async function serveAny(count: number, options: AnyOptions = {}): Promise
   for (const [shard, leader] of leaders.entries()) lead(shard, leader);
   return {
     nodes,
+    routers,
     ports: nodes.map(({ servers }) => servers[0]?.anyPort ?? 0),
     commits,
     lead,
