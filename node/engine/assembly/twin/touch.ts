@@ -8,7 +8,7 @@ import { hashKey } from '../memory/hash';
 import { toAddress, toReference } from '../memory/references';
 import { tableOf } from './table-directory';
 import { EFFECT_BYTES, EFFECT_EXPIRES } from './effects';
-import { cellAt, cellOfKey, idOfCell, sideOf } from './cell';
+import { cellAt, cellOfKey, idOfCell, shardOfCell, sideOf } from './cell';
 import { Shard, visibleSide } from './shard';
 import { addressOfTable, guessSlot, homeControl, guessFreeSlot, recordIn, Table, tableAt } from './hash-table';
 import { hiddenSide } from './twin';
@@ -32,6 +32,8 @@ export function touchAhead(thread: Thread, shard: Shard, at: usize, end: usize):
     if (keyBytes == 255 || valueBytes == 65535 || key + keyBytes > end) break;
     const hash = hashKey(key, keyBytes);
     const cell = cellOfKey(key, keyBytes);
+    // After a split, another thread can free the tables of this cell.
+    if (shardOfCell(cell) != shard) break;
     const table = tableOf(sideOf(cell, hidden), hash);
     const entry = entries + <usize>count * ENTRY_BYTES;
     store<u64>(entry, hash);
