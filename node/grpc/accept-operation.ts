@@ -131,7 +131,11 @@ function acceptSet(request: SetRequest, options: ReadOptions): Accepted {
     value,
     ...(expireAtMs === undefined ? {} : { expireAtMs }),
   };
-  if (request.condition === SetCondition.UNSPECIFIED) return withVersion(operation, ifVersion);
+  if (request.condition === SetCondition.UNSPECIFIED) {
+    if (ifVersion === undefined) return acceptWrite(operation);
+    // In the engine, absent keys have versions too, and an expired key keeps its last one.
+    return withVersion({ ...operation, condition: 'if-present' }, ifVersion);
+  }
   if (ifVersion !== undefined) return rejectField('condition', 'unset where if_version is given');
   if (request.condition === SetCondition.IF_ABSENT) {
     return acceptWrite({ ...operation, condition: 'if-absent' });

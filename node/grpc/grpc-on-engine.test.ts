@@ -23,6 +23,7 @@ import {
   startGrpcHarness,
 } from './testing/grpc-harness.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
+import { writeVersion } from './tokens.ts';
 
 const shardCount = 8;
 const MiB = 1024 * 1024;
@@ -146,6 +147,16 @@ describe('gRPC over the engine', () => {
       const get = results[3 * i + 2]?.outcome;
       expect(get?.$case === 'get' && Buffer.from(get.value.value).toString()).to.equal('2');
     });
+  });
+
+  it('refuses the version of a key that has expired, even before its removal', async () => {
+    const key = Buffer.from('lock');
+    const [old] = engine.batch([{ kind: 'set', key, value: key, expireAtMs: 2 }], 1, 0);
+    const ifVersion = writeVersion({ generation: 1, version: old?.version ?? 0n });
+    const renew = op({ $case: 'set', value: SetRequest.fromPartial({ key, ifVersion }) });
+    const [set, get] = (await batch([renew, getOf('lock'), setOf('lock', 'next')])).results;
+    expect(set?.outcome?.value).to.include({ reason: ErrorReason.VERSION_MISMATCH });
+    expect(get?.outcome?.value).to.include({ found: false });
   });
 
   it('scans all keys with their values', async () => {

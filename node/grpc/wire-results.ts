@@ -17,11 +17,16 @@ type Outcome = NonNullable<WireResult['outcome']>;
 /** Converts one result. `result.status` is 'park' only for operations that have waited too long. */
 export function toWireResult(
   context: GrpcContext,
-  { kind }: Operation,
+  operation: Operation,
   result: OperationResult,
   details: { readonly generation: number; readonly stalenessMs: number | undefined },
 ): WireResult {
-  const failed = errorOfResult(context, result);
+  const { kind } = operation;
+  const isGone = result.status === 'condition-failed' && 'ifVersion' in operation;
+  const failed = errorOfResult(
+    context,
+    isGone ? { ...result, status: 'version-mismatch' } : result,
+  );
   if (failed !== undefined) return errorResult(failed);
   const found = result.status === 'ok';
   const version =
