@@ -93,16 +93,7 @@ async function completeBatch(
   { context, patience }: { readonly context: GrpcContext; readonly patience: WaitLimit },
 ): Promise<void> {
   const { time } = context;
-  let waiting: Pending[] = [];
-  let tried = 0;
-  while (tried < run.accepted.length && waiting.length === 0) {
-    if (tried > 0 && time.isOver) await time.nextTurn();
-    const end = endOfSlice(run.accepted, tried);
-    waiting = run.runOnce(run.accepted.slice(tried, end));
-    tried = end;
-  }
-  // Later operations must not overtake one that waits.
-  waiting.push(...run.accepted.slice(tried));
+  let waiting = await run.runOnce(run.accepted);
   if (waiting.length > 0) {
     const bytes = waiting.reduce(
       (sum, { index }) => sum + operationBytes(batch.operations[index]?.request),
@@ -187,9 +178,24 @@ class BatchRun {
   }
 
   /** Runs the operations once, in their order. Returns those that must wait. */
-  runOnce(pending: readonly Pending[]): Pending[] {
+  async runOnce(pending: readonly Pending[]): Promise<Pending[]> {
+    const { time } = this.#context;
     const waiting: Pending[] = [];
     const parkedShards = new Set<number>();
+    for (let from = 0; from < pending.length; ) {
+      if (from > 0 && time.isOver) {
+        // In a later turn, a split could let the rest overtake the operations that wait.
+        if (waiting.length > 0) return [...waiting, ...pending.slice(from)];
+        await time.nextTurn();
+      }
+      const end = endOfSlice(pending, from);
+      this.#runSlice(pending.slice(from, end), parkedShards, waiting);
+      from = end;
+    }
+    return waiting;
+  }
+
+  #runSlice(pending: readonly Pending[], parkedShards: Set<number>, waiting: Pending[]): void {
     this.#generations.clear();
     let readsMax = firstReadsMax;
     for (let from = 0; from < pending.length; ) {
@@ -200,7 +206,6 @@ class BatchRun {
       from = parked === undefined ? from + group.length : pending.indexOf(parked, from) + 1;
       readsMax = this.#readsThatFit(group, readsMax);
     }
-    return waiting;
   }
 
   /**
@@ -300,7 +305,7 @@ class BatchRun {
       await engine.waitForShard(shard, Math.min(leftMs, parkStepMsMax));
       // Other sockets need their turn, even if the shard changes all the time.
       await new Promise(setImmediate);
-      waiting = this.runOnce(waiting);
+      waiting = await this.runOnce(waiting);
     }
     return waiting;
   }
@@ -317,7 +322,11 @@ class BatchRun {
   /** Sets the error of operations that waited too long, or that found no room to wait. */
   failWaiting(waiting: readonly Pending[]): void {
     for (const one of waiting) {
-      const parked = one.parked ?? { status: 'park', shard: 0, reason: ParkReason.Busy };
+      const parked = one.parked ?? {
+        status: 'park',
+        shard: this.#shardOf(one.ready),
+        reason: ParkReason.Busy,
+      };
       if (this.#awaitingOutcome.has(one.index)) {
         this.results[one.index] = outcomeStillOpen(parked.shard);
       } else this.#setResult(one, parked);

@@ -1,9 +1,15 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { BatchRequest, KeyValueService } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import {
+  BatchRequest,
+  type BatchResponse,
+  KeyValueService,
+} from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { serverLimits } from '../runtime/limits.ts';
+import { batchSliceAppends } from './limits.ts';
 import { callUnary, makeTopology, startGrpcHarness } from './testing/grpc-harness.ts';
+import { batchOf, bytes, many, none, op } from './testing/key-value-fixture.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
 /** Returns the highest increase of a count in one turn of the event loop, while `work` runs. */
@@ -45,6 +51,40 @@ describe('gRPC calls that arrive at once', () => {
     );
     expect(moves).to.have.length(calls);
     expect(most).to.be.at.most(mostMs);
+  });
+
+  it('run in slices after they have waited for a shard', async () => {
+    const engine = new MemoryEngine({ shards: 1 });
+    engine.leadAll();
+    engine.parkedOnce.add(0);
+    // Each append takes one millisecond.
+    const workMs = (): number => engine.executed.length;
+    await using harness = await startGrpcHarness(engine.asEngine(), { workMs });
+    const { keyValue } = harness;
+    const append = op({ $case: 'append', value: { key: bytes('a'), value: bytes('x'), ...none } });
+    const request = batchOf({ operations: many(200, append) });
+    const most = await mostInOneTurn(workMs, () => callUnary(keyValue, keyValue.batch, request));
+    expect(engine.executed).to.have.length(200);
+    expect(most).to.be.at.most(mostMs + 2 * batchSliceAppends);
+  });
+
+  it('keep the order of a key whose shard splits between two slices', async () => {
+    const engine = new MemoryEngine({ shards: 1 });
+    engine.leadAll();
+    engine.parkedOnce.add(0);
+    const workMs = (): number => {
+      if (engine.calls.length > 0 && engine.shardNumbers().length === 1) {
+        engine.split(8192);
+        engine.leadAll();
+      }
+      return engine.calls.length * mostMs;
+    };
+    await using harness = await startGrpcHarness(engine.asEngine(), { workMs });
+    const append = op({ $case: 'append', value: { key: bytes('a'), value: bytes('x'), ...none } });
+    const request = batchOf({ operations: many(batchSliceAppends + 1, append) });
+    const { keyValue } = harness;
+    const { results }: BatchResponse = await callUnary(keyValue, keyValue.batch, request);
+    expect(results[0]?.outcome?.value).to.include({ length: 1n });
   });
 
   it('are not decoded in the same turn', async () => {
