@@ -133,6 +133,26 @@ describe('KeyValue.Scan', () => {
     expect(failure).to.include({ code: status.DATA_LOSS, reason: 'GENERATION_CHANGED' });
   });
 
+  it('notices another generation between two pages of one call', async () => {
+    const readPage = engine.scan.bind(engine);
+    engine.scan = (...given) => {
+      engine.leadAll(2);
+      return readPage(...given);
+    };
+    expect(await failureOf(scan({ pageSize: 3 }))).to.include({ reason: 'GENERATION_CHANGED' });
+  });
+
+  it('includes a shard that is split off during a scan of all shards', async () => {
+    engine.parked.set(3, ParkReason.NotServing);
+    const all = scan({});
+    await engine.waiting(3);
+    engine.split(13_312);
+    engine.leadAll();
+    engine.unpark(3);
+    expect(keysOf(await all)).to.have.members(testKeys);
+    expect((await all).at(-2)?.resumeToken).not.to.have.length(0);
+  });
+
   it('explains what is wrong with a request', async () => {
     const [page] = await scan({ shards: [0], pageSize: 1 });
     const cases: [Parameters<typeof scan>[0], RegExp][] = [

@@ -32,7 +32,7 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
   const { request } = call;
   const user = userOf(context, call);
   if (!user.mayUseDatabase(0)) throw new CallError(otherDatabaseError(user));
-  const shards = shardsOf(context, request);
+  let shards = shardsOf(context, request);
   const options = optionsOf(request);
   const token = tokenOf(request, shards);
   const patience = waitLimitOf(call, context.clock);
@@ -45,7 +45,7 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
     place++
   ) {
     const shard = shards[place] ?? 0;
-    const resumed = token?.shard === shard ? token : undefined;
+    let resumed = token?.shard === shard ? token : undefined;
     let cursor = resumed?.cursor ?? 0n;
     do {
       const { generation, result } = await readScanPage(context, {
@@ -56,6 +56,10 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
       });
       checkGeneration(resumed, generation);
       cursor = result.cursor;
+      resumed = { shard, generation, cursor };
+      // A split can have moved keys that the scan hasn't reached yet.
+      const known = context.engine.shardNumbers();
+      if (request.shards.length === 0) shards = [...new Set([...shards, ...known])];
       const next = nextToken(shards, { place, cursor, generation });
       const matching = await matchingEntries(result.entries, options.match, { time, isGone });
       const entries = user.hasAllKeys
@@ -66,7 +70,7 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
         entries: entries.map((entry) => entryOf(entry, generation)),
         resumeToken: next,
         shard,
-        shardsTotal: context.engine.shardNumbers().length,
+        shardsTotal: known.length,
       };
       if (!(await writeMessage(call, page))) return;
       if (request.limit > 0n && returned >= request.limit) return;
