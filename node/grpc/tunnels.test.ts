@@ -73,6 +73,14 @@ describe('tunnels to the gRPC ports of all nodes', () => {
     expect(await request(`CONNECT ${harness.address}`)).to.match(/ 503 /);
   });
 
+  it('release the place of a refused client that keeps its end open', async () => {
+    const socket = connect({ port: harness.server.port, host: '127.0.0.1', allowHalfOpen: true });
+    sockets.push(socket);
+    socket.resume().write('CONNECT elsewhere:1 HTTP/1.1\r\nHost: a\r\n\r\n');
+    await once(socket, 'end');
+    while (harness.server.connections() > 0) await new Promise(setImmediate);
+  });
+
   it('are the only requests of HTTP/1 that are parsed', async () => {
     const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
     socket.resume().write('COPY / HTTP/1.1\r\n\r\n'.repeat(100));

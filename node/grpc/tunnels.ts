@@ -81,11 +81,11 @@ export class Tunnels {
       .find((one) => one !== undefined && formatAddress(one) === target);
     if (address === undefined) {
       // Otherwise, strangers could reach everything that this node can reach.
-      client.end('HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n');
+      refuseTunnel(client, '403 Forbidden');
       return;
     }
     if (!this.#admit(client)) {
-      client.end('HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n');
+      refuseTunnel(client, '503 Service Unavailable');
       return;
     }
     this.#count++;
@@ -117,4 +117,10 @@ export class Tunnels {
     // After an error, `close` follows.
     end.on('error', () => undefined).once('close', () => this.#ends.delete(end));
   }
+}
+
+/** Nothing reads this socket any more, so it must not wait for the end of its client. */
+function refuseTunnel(client: Socket, status: string): void {
+  client.write(`HTTP/1.1 ${status}\r\ncontent-length: 0\r\n\r\n`);
+  client.destroySoon();
 }
