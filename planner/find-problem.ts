@@ -16,8 +16,10 @@ export function findProblem(
   const nodes = board.nodes.filter(({ index }) => input.nodes[index]?.state !== 'Leaving');
   if (nodes.length < copies) return { kind: 'TooFewNodes', copies, nodes: nodes.length };
   const others = nodes.filter((node) => !first.holders.includes(node));
-  if (others.some((node) => hasRoom(first, node))) {
-    const hosts = new Set(nodes.map(({ host }) => host)).size;
+  const hosts = new Set(nodes.map(({ host }) => host)).size;
+  // With enough hosts, room beside another copy is of no use.
+  const targets = others.filter((node) => hosts < copies || board.crowding(first, node) < Infinity);
+  if (others.length === 0 || targets.some((node) => hasRoom(first, node))) {
     return { kind: 'TooFewHosts', copies, hosts };
   }
   return {

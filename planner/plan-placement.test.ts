@@ -181,6 +181,26 @@ describe('a node whose shards have outgrown its memory while it restarted', () =
   });
 });
 
+describe('copies that must be on different hosts', () => {
+  const input = { spread: 'Required', balance: false } as const;
+
+  it('lack hosts if every node has a copy', () => {
+    const nodes = nodesOf(3, (ordinal) => ({ host: `h${ordinal % 2}` }));
+    const shards = [shardOf([a, b, c])];
+    const { problems } = planPlacement({ ...input, nodes, shards, replicationFactor: 3 });
+    expect(problems).to.deep.equal([{ kind: 'TooFewHosts', copies: 3, hosts: 2 }]);
+  });
+
+  it('lack room if the nodes on the other hosts are full', () => {
+    const nodes = nodesOf(3, (ordinal) =>
+      ordinal === 1 ? { host: 'h1', capacityBytes: 1 } : { host: 'h0', capacityBytes: 100 },
+    );
+    const shards = [shardOf([a], { bytes: 10 })];
+    const { problems } = planPlacement({ ...input, nodes, shards, replicationFactor: 2 });
+    expect(problems[0]?.kind).to.equal('NoRoom');
+  });
+});
+
 describe('a move that has begun', () => {
   it('is continued, even if the new copy is not in sync', () => {
     const shard = shardOf([b, a], { leader: a, inSync: new Set([a]), bytes: 5 });
