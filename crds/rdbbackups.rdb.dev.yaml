@@ -130,21 +130,38 @@ spec:
                         bucket:
                           description: Name of the bucket.
                           type: string
-                          pattern: '^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$'
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$')
+                              message: >-
+                                a bucket is a name such as my-backups: 3 to 63 of a-z, 0-9, . and -, with a letter or
+                                digit at both ends; leave out s3://, and write a folder into prefix
                         prefix:
                           description: Folder in the bucket. Without it, backups are at the top.
                           type: string
-                          pattern: '^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$'
                           maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$')
+                              message: >-
+                                a prefix is a folder such as team/nightly: names of A-Z, a-z, 0-9, _, . and -, without
+                                / at its start or end
                         endpoint:
                           description: URL of the store, such as `https://minio.example:9000`. Without it, the store is AWS.
                           type: string
-                          pattern: '^https?://[^ ]+$'
                           maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[^ ]+$')
+                              message: >-
+                                an endpoint is a URL such as https://minio.example:9000: it begins with https:// or
+                                http://, and has no blanks
                         region:
                           description: Region of the bucket. Without it, us-east-1.
                           type: string
-                          pattern: '^[a-z0-9-]{1,63}$'
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9-]{1,63}$')
+                              message: >-
+                                a region is a name such as eu-central-1, with only a-z, 0-9 and -
                         secretName:
                           description: >-
                             Secret with the entries AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, in the namespace of the

@@ -83,6 +83,13 @@ for (const { kind, crd: file } of Object.values(kinds)) {
       expect([group, version]).to.deep.equal([apiGroup, crdVersion]);
     });
 
+    it('explains a wrong store, backup or file in words', () => {
+      const { to, restoreFrom, file } = schema.properties?.['spec']?.properties ?? {};
+      const { from, backup } = restoreFrom?.properties ?? {};
+      // The API server would only print the regular expression.
+      expect(JSON.stringify([to, from, backup, file])).not.to.contain('"pattern"');
+    });
+
     it('has a message with every rule', () => {
       const all = JSON.stringify(schema).match(/"rule":/g) ?? [];
       const messages = JSON.stringify(schema).match(/"rule":"(?:[^"\\]|\\.)*","message":"/g) ?? [];

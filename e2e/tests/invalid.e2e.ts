@@ -18,6 +18,14 @@ interface Row {
 
 const memory = (limit: string, more: object = {}) => ({ limits: { memory: limit, ...more } });
 
+const wrongS3 = { bucket: 's3://b', prefix: 'nightly/', endpoint: 'minio:9000', region: 'EU' };
+const wrongStores = (specOf: (store: object) => Row['spec']): Row[] =>
+  Object.entries(wrongS3).map(([field, value]) => ({
+    why: `${value} as the ${field}`,
+    spec: specOf({ s3: { bucket: 'backups', secretName: 'login', [field]: value } }),
+    message: new RegExp(`s3\\.${field}.* ${field} is a \\w+ such as`),
+  }));
+
 const rows: readonly Row[] = [
   {
     why: 'an unknown field',
@@ -305,6 +313,12 @@ const rows: readonly Row[] = [
     spec: {},
     message: /must not end in -nodes/,
   },
+  ...wrongStores((from) => ({ restoreFrom: { from } })),
+  {
+    why: 'a word for the name of a backup',
+    spec: { restoreFrom: { rdbBackup: 'nightly', backup: 'latest' } },
+    message: /a backup has a name such as/,
+  },
   { why: 'an invalid name for a Service', name: '1st', spec: {}, message: /starts with a letter/ },
   ...['rdb dev', 'https://rdb.dev/r-db:1', 'rdb.dev/R-DB:1', 'rdb.dev/r-db:'].map((image) => ({
     ...{ why: `${image} for an image`, spec: { image } },
@@ -338,6 +352,7 @@ const changes: readonly Row[] = [
 
 const claim = { claimName: 'backups' };
 const backups: readonly Row[] = [
+  ...wrongStores((to) => ({ to })).map((row) => ({ ...row, why: `with ${row.why}` })),
   {
     why: 'with two stores',
     spec: { to: { ...claim, s3: { bucket: 'backups', secretName: 'login' } } },
@@ -365,6 +380,11 @@ const server = { name: 'old-redis', key: 'url' };
 const dump = { claimName: 'dumps', path: 'dump.rdb' };
 const imports: readonly Row[] = [
   { why: 'without a source', spec: {}, message: /name either server or file, and not both/ },
+  {
+    why: 'with an absolute path',
+    spec: { file: { ...dump, path: '/dump.rdb' } },
+    message: /a path is relative to the volume/,
+  },
   {
     why: 'with two sources',
     spec: { server, file: dump },

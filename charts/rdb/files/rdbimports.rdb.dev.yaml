@@ -110,8 +110,12 @@ spec:
                     path:
                       description: Path of the file on the volume, such as `dump.rdb`.
                       type: string
-                      pattern: '^[A-Za-z0-9_-][A-Za-z0-9_.-]*(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$'
                       maxLength: 512
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z0-9_-][A-Za-z0-9_.-]*(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$')
+                          message: >-
+                            a path is relative to the volume, such as data/dump.rdb: names of A-Z, a-z, 0-9, _, . and
+                            -, and none begins with a dot
                 cutOver:
                   description: >-
                     The cluster takes over as soon as it has all changes. The server then accepts no writes for ten
