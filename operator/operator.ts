@@ -4,6 +4,7 @@ import { isNotFound } from '@r-db/kubernetes/kubernetes-error.ts';
 import type { Resource } from '@r-db/kubernetes/resources.ts';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import { KubernetesLeases } from '@r-db/leases/kubernetes-leases.ts';
+import { shardsMax } from '@r-db/proto/limits.ts';
 import { CachedView } from './cached-view.ts';
 import { failureText, isTransient, type Reconciled, runController } from './cluster-controller.ts';
 import { messageOf } from './errors.ts';
@@ -216,9 +217,9 @@ export class Operator implements AsyncDisposable {
     if (object === undefined) return;
     const uid = asCluster(object).metadata.uid;
     const wanted = wantedNodes(asCluster(object));
-    const { shards } = asCluster(object).spec;
     let losses = 0;
-    for (let shard = 0; shard < shards; shard++) {
+    // Splits add shards to those of the spec.
+    for (let shard = 0; shard < shardsMax; shard++) {
       losses += (this.#tools.history.lastKnownShard(uid, shard)?.generation ?? 1) - 1;
     }
     const { movedBytes } = this.#tools.history.moves.of(uid);
