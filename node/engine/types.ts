@@ -409,7 +409,7 @@ export interface Gathered {
   readonly count: number;
   /**
    * Only the first `count` elements are valid. If two batches of a shard took part, the shard is
-   * listed twice. The later batch then implies the earlier one.
+   * listed twice. The earlier batch has ended, but it can have been rolled back.
    */
   readonly shards: Uint32Array;
   /**

@@ -42,15 +42,18 @@ describe('batches in flight', () => {
     expect(second.outcomes).to.deep.equal(['committed']);
   });
 
-  it('count once if a call write to two batches of a shard', () => {
-    const { batches, write } = fixture();
-    const { held, outcomes } = write([1, 4], [1, 5]);
-    expect(held).to.equal(1);
-    batches.resolve(1, 4, 'committed');
-    expect(outcomes).to.deep.equal([]);
-    batches.resolve(1, 5, 'committed');
-    expect(outcomes).to.deep.equal(['committed']);
-  });
+  for (const first of ['committed', 'no-memory', 'not-taken', 'unknown'] as const) {
+    it(`report both outcomes if a call writes to two batches of a shard: ${first}`, async () => {
+      const { batches, write } = fixture();
+      const { held, outcomes } = write([1, 4], [1, 5]);
+      const both = batches.promises()?.get(1);
+      batches.resolve(1, 4, first);
+      batches.resolve(1, 5, 'committed');
+      expect(outcomes).to.deep.equal([first, 'committed']);
+      expect(held).to.equal(2);
+      expect(await both).to.equal(first === 'committed' ? 'committed' : 'unknown');
+    });
+  }
 
   it('have an unknown outcome when the shard is abandoned', () => {
     const { batches, write } = fixture();

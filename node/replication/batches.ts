@@ -48,9 +48,8 @@ export class Batches {
   hold(holder: Holder | undefined): number {
     const { gathered } = this.#options.engine;
     const { count } = gathered;
-    let held = 0;
-    for (let index = 0; index < count; index++) held += this.#holdBatch(gathered, index, holder);
-    return held;
+    for (let index = 0; index < count; index++) this.#holdBatch(gathered, index, holder);
+    return count;
   }
 
   /** As `hold`, but returns a promise for each shard. Undefined: all writes are committed. */
@@ -61,8 +60,10 @@ export class Batches {
     const promises = new Map<number, Promise<Outcome>>();
     for (let index = 0; index < count; index++) {
       const { promise, resolve } = Promise.withResolvers<Outcome>();
-      if (this.#holdBatch(gathered, index, { resolved: resolve }) === 0) continue;
-      promises.set(gathered.shards[index] as number, promise);
+      this.#holdBatch(gathered, index, { resolved: resolve });
+      const shard = gathered.shards[index] as number;
+      const earlier = promises.get(shard);
+      promises.set(shard, earlier === undefined ? promise : combineOutcomes([earlier, promise]));
     }
     return promises;
   }
@@ -88,14 +89,11 @@ export class Batches {
     }
   }
 
-  /** Returns the number of batches that `holder` waits for. */
-  #holdBatch(gathered: Gathered, index: number, holder: Holder | undefined): 0 | 1 {
+  /** The home can end a batch during the call of another thread. Its outcome still arrives after that call. */
+  #holdBatch(gathered: Gathered, index: number, holder: Holder | undefined): void {
     const shard = gathered.shards[index] as number;
     this.#options.onGathered(shard);
-    // If a call wrote to two batches of a shard, the first one is already resolved.
-    if (gathered.count > 1 && appearsAgain(gathered, index)) return 0;
     if (holder !== undefined) this.#addHolder(shard, gathered.batches[index] as number, holder);
-    return 1;
   }
 
   #addHolder(shard: number, batch: number, holder: Holder): void {
@@ -115,10 +113,8 @@ export class Batches {
 
 const noReplies: readonly Waiting[] = [];
 
-/** Returns whether the same shard appears again after `index`. */
-function appearsAgain({ count, shards }: Gathered, index: number): boolean {
-  for (let later = index + 1; later < count; later++) {
-    if (shards[later] === shards[index]) return true;
-  }
-  return false;
+/** If the batches end differently, only some of the writes can be kept. */
+async function combineOutcomes(batches: readonly Promise<Outcome>[]): Promise<Outcome> {
+  const [first = 'unknown', ...others] = await Promise.all(batches);
+  return others.every((outcome) => outcome === first) ? first : 'unknown';
 }
