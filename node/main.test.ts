@@ -63,6 +63,18 @@ for (const threads of [1, 2]) {
       for (const client of clients) client.socket.destroy();
     });
 
+    it('shares scripts between all threads', async () => {
+      const clients = await Promise.all(
+        Array.from({ length: 32 }, () => RawClient.connect(node.respPort)),
+      );
+      const sha = 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db';
+      await clients[0]?.expect(['SCRIPT', 'LOAD', 'return 1'], `$40\r\n${sha}\r\n`);
+      for (const client of clients) await client.expect(['EVALSHA', sha, '1', 'key'], ':1\r\n');
+      await clients[0]?.expect(['SCRIPT', 'FLUSH'], '+OK\r\n');
+      for (const client of clients) await client.expect(['SCRIPT', 'EXISTS', sha], '*1\r\n:0\r\n');
+      for (const client of clients) client.socket.destroy();
+    });
+
     it('serves a cluster client, and reports metrics', async () => {
       expect((await node.http('/readyz')).status).to.equal(200);
       expect((await node.http('/healthz')).status).to.equal(200);

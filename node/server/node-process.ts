@@ -158,6 +158,7 @@ export class NodeProcess {
     });
     this.#disposables.push(this.#advertisedName);
     const links = makeThreadLinks(threads);
+    const scripts = makeScriptMemory();
     const mesh = makeThreadMesh(threads);
     const users = this.#readUsers(configuration, readPasswords(configuration));
     const { nowMs: wallMs, monotonicMs } = this.#clock;
@@ -174,7 +175,7 @@ export class NodeProcess {
         thread,
         threads,
         statistics,
-        scripts: makeScriptMemory(),
+        scripts,
         startedMs: this.#startedMs,
         shardTime,
         link: thread === replicationHome ? this.#agent.openHostLink() : undefined,
