@@ -33,7 +33,7 @@ export class Redirects {
     this.#updateRedirect(shard);
   }
 
-  /** Like `setLeader`, while the core of the shard has no Lease yet. */
+  /** Like `setLeader`, while the core of the shard has no Lease yet, or only that of its plan. */
   setEarlyLeader(shard: number, node: string | undefined): void {
     this.setLeader(shard, node);
     this.#early.add(shard);

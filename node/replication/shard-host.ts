@@ -201,6 +201,7 @@ export class ShardHost implements AsyncDisposable {
     this.#splits = new ShardSplits({
       engine,
       runners: this.#runners,
+      redirects: this.#redirects,
       runnerOf: (shard) => this.#runnerOf(shard),
       broken,
     });
@@ -416,7 +417,8 @@ export class ShardHost implements AsyncDisposable {
     this.#hasNewLeases = true;
     this.#requestTurnEnd();
     this.#runnerOf(shard).observed(event);
-    this.#redirects.dropEarlyLeader(shard);
+    const isPlanned = this.core(shard)?.known.lastKnown?.parent !== undefined;
+    if (!isPlanned) this.#redirects.dropEarlyLeader(shard);
     this.#splits.updateAfterLease(this.#runnerOf(shard));
   }
 

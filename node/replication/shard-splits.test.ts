@@ -57,6 +57,7 @@ function connect(parent: Runner, child: Runner): ShardSplits {
     },
     runners,
     runnerOf: (shard) => runners[shard] as ShardRunner,
+    redirects: { leader: () => undefined, setEarlyLeader: () => {} },
     broken: undefined,
   });
   splits.add(runners[1] as ShardRunner);

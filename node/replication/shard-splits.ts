@@ -13,6 +13,7 @@ import type { ShardLease } from './core/lease.ts';
 import { start } from './core/position.ts';
 import type { BreakableRule } from './core/rules.ts';
 import { type AppliedSplit, encodeSplit } from './core/split-entry.ts';
+import type { Redirects } from './redirects.ts';
 import type { ShardRunner } from './shard-runner.ts';
 import type { ShardEngine, SplitEffect } from './shard-runner-options.ts';
 
@@ -22,6 +23,7 @@ export interface ShardSplitsOptions {
   readonly runners: readonly ShardRunner[];
   /** Returns the runner of a shard, which this node may not know yet. */
   readonly runnerOf: (shard: number) => ShardRunner;
+  readonly redirects: Pick<Redirects, 'leader' | 'setEarlyLeader'>;
   /** Only the simulation sets this. */
   readonly broken: BreakableRule | undefined;
 }
@@ -96,6 +98,11 @@ export class ShardSplits {
   split(parent: ShardRunner, { split, isComplete }: SplitEffect): boolean {
     const child = this.#options.runnerOf(split.child);
     if (!this.#waiting.has(child)) return true;
+    // The split can arrive before the Lease that names the leader of the child. Clients need a redirect at once.
+    if ((child.core.known.lastKnown?.epoch ?? 0) === 0 && child.core.otherLeader === undefined) {
+      const { redirects } = this.#options;
+      redirects.setEarlyLeader(child.shard, redirects.leader(parent.shard));
+    }
     const owner = this.#ownerOf(split.firstSlot);
     // Another new shard got these slots too, from its Lease. It has no data of them.
     if (owner !== undefined && owner !== parent) return this.#moveWithoutData(owner, child, split);

@@ -72,4 +72,32 @@ describe('a shard that splits', () => {
       return parsed?.ok === true && parsed.content.parent === undefined;
     });
   }).timeout(60_000);
+
+  it('redirects clients of a follower that has not seen the prepared Lease', async () => {
+    const [leader, follower] = all as [EngineNode, EngineNode];
+    await until(() => all.every(({ host }) => host.replicas()[0]?.inSync.length === 2));
+    const redirect = await follower.run('GET', 'foo');
+    expect(redirect).to.match(/^-MOVED 12182 /);
+    // Another thread can run a command as soon as the slots have moved.
+    const { engine } = follower.harness;
+    const { splitShard } = engine;
+    const reply = Promise.withResolvers<string>();
+    engine.splitShard = (...given) => {
+      const isDone = splitShard(...given);
+      if (isDone) reply.resolve(follower.run('GET', 'foo'));
+      return isDone;
+    };
+    leases.setOutage('frozen', 'demo-0');
+    const content = { ...newContent(nodes), firstSlot: 8_192, parent: 0 };
+    storeShardLease(leases, { ...identity, shard: 1, content });
+    await until(() => follower.host.core(1) !== undefined);
+    leases.setOutage('frozen', 'demo-1');
+    leases.setOutage('none', 'demo-0');
+    expect(await reply.promise).to.equal(redirect);
+    expect(await follower.run('GET', 'foo')).to.equal(redirect);
+    expect(await leader.run('SET', 'foo', 'after')).to.equal('+OK\r\n');
+    leases.setOutage('none', 'demo-1');
+    await until(() => follower.host.replicas()[1]?.splitEpoch !== undefined);
+    expect(await follower.run('GET', 'foo')).to.equal(redirect);
+  }).timeout(60_000);
 });
