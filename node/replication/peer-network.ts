@@ -306,9 +306,15 @@ export class PeerNetwork implements Disposable {
         this.#sendInputToAll({ kind: 'leave', incarnation: leaving, returns });
       },
       request: (number, request) => {
-        checkShard(request.shard, this.#options.runners.length);
-        if (this.forwarding !== undefined) this.forwarding.onRequest(connection, number, request);
-        else connection.answerRequest(number, notExecuted);
+        checkShard(request.shard, shardsMax);
+        // A node that has just started doesn't know yet which shards were split off.
+        const isKnown = request.shard < this.#options.runners.length;
+        if (isKnown && this.forwarding !== undefined) {
+          this.forwarding.onRequest(connection, number, request);
+        } else {
+          connection.answerRequest(number, notExecuted);
+          this.requestFlush(connection);
+        }
       },
       answer: (number, answer) => this.forwarding?.onAnswer(connection, number, answer),
       publication: (publication) => this.onPublication(publication),

@@ -100,4 +100,25 @@ describe('a shard that splits', () => {
     await until(() => follower.host.replicas()[1]?.splitEpoch !== undefined);
     expect(await follower.run('GET', 'foo')).to.equal(redirect);
   }).timeout(60_000);
+
+  it('keeps the connection to a node that gets a request before it knows the new shard', async () => {
+    const { host } = all[0] as EngineNode;
+    const { network } = host;
+    await until(() => host.replicas()[0]?.inSync.length === 2);
+    const connection = network?.connectionTo('demo-1');
+    if (network === undefined || connection === undefined) throw new Error('no connection');
+    const result = Promise.withResolvers<string>();
+    network.forwarding = {
+      onRequest: () => {},
+      onAnswer: (_, __, { outcome }) => result.resolve(outcome),
+      onClosed: (closed) => closed === connection && result.resolve('closed'),
+    };
+    connection.forward(1, {
+      ...{ shard: 1, firstSlot: 12_182, lastSlot: 12_182, database: 0, id: undefined },
+      commands: Buffer.from('*2\r\n$3\r\nGET\r\n$3\r\nfoo\r\n'),
+      protocol: 2,
+    });
+    connection.flush();
+    expect(await result.promise).to.equal('not-executed');
+  }).timeout(60_000);
 });
