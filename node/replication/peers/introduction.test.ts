@@ -97,6 +97,20 @@ describe('introduction of a peer', () => {
     expect(a.events).to.deep.equal([]);
   });
 
+  it('keeps the first bytes of a frame until its length is complete', async () => {
+    const answered = Promise.withResolvers<Buffer>();
+    const a = start('demo-0', 'a');
+    const socket = connect(await a.listen());
+    socket.on('data', answered.resolve);
+    const conclusion = framed(Buffer.of(step.conclusion), Buffer.alloc(32));
+    socket.write(Buffer.concat([opening(key), conclusion.subarray(0, 3)]));
+    await answered.promise;
+    socket.write(conclusion.subarray(3));
+    await once(socket, 'close');
+    // The node has read the whole conclusion, whose proof is wrong.
+    expect(a.refusals[0]?.message).to.contain('repeats a recorded introduction');
+  });
+
   it('fails for a recorded introduction', async () => {
     const a = start('demo-0', 'a');
     const b = start('demo-1', 'b');

@@ -160,6 +160,7 @@ export class Introduction {
       this.#held = this.#held.subarray(end);
       this.#frame(frame);
     }
+    if (!this.#isOver) return;
     const rest = this.#held;
     this.#held = nothing;
     if (rest.length > 0) this.#next?.received(rest);
