@@ -74,4 +74,14 @@ describe('ShardTime', () => {
     expect(time.nowMs()).to.equal(clock.wall);
     expect(troubles[0]).to.contain('demo-1').and.contain('ahead');
   });
+
+  it('reports a leader that is far ahead once, and again after its clock was correct', () => {
+    const { clock, time, pass, troubles } = clocks();
+    for (const aheadMs of [day, day, day, 0, day, day]) {
+      time.followLeader('demo-1', clock.wall + aheadMs);
+      time.followLeader('demo-2', clock.wall);
+      pass(100);
+    }
+    expect(troubles).to.have.length(2);
+  });
 });

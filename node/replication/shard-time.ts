@@ -36,6 +36,8 @@ export class ShardTime {
   #adjustedMs: number;
   /** A difference is reported once, when it begins. */
   #apart = false;
+  /** Nodes whose time is ignored. Each is reported once, too. */
+  readonly #ignored = new Set<string>();
 
   constructor(options: ShardTimeOptions) {
     this.#options = options;
@@ -76,10 +78,11 @@ export class ShardTime {
   /** Follows the time that a leader has sent, so that this node is never behind when it leads. */
   followLeader(node: string, clockMs: number): void {
     const aheadMs = clockMs - this.#options.monotonicMs() - this.#offset;
-    if (aheadMs <= 0) return;
-    if (aheadMs <= limits.clockBelievedMs) this.#move(aheadMs);
-    else if (!this.#apart) {
-      this.#apart = true;
+    if (aheadMs <= limits.clockBelievedMs) {
+      this.#ignored.delete(node);
+      if (aheadMs > 0) this.#move(aheadMs);
+    } else if (!this.#ignored.has(node)) {
+      this.#ignored.add(node);
       this.#options.onTrouble(
         `the clock of ${node} is ${Math.round(aheadMs)} ms ahead of this node's, and is ignored above ${limits.clockBelievedMs} ms: correct one of the two clocks`,
       );
