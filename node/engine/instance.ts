@@ -146,8 +146,8 @@ export class WasmEngine implements Engine {
     this.#exports.settleConnection(connection, kept ? 1 : 0);
   }
 
-  refuseCommand(connection: number): void {
-    this.#exports.refuseCommand(connection);
+  refuseCommand(connection: number, isExec = false): void {
+    this.#exports.refuseCommand(this.#thread, connection, isExec ? 1 : 0);
   }
 
   forgetIncomplete(connection: number): void {

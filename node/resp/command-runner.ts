@@ -8,6 +8,7 @@ import { unreachable } from '@r-db/proto/unreachable.ts';
 import { type ExecuteResult, ParkReason, Stop } from '../engine/types.ts';
 import type { Holder } from '../replication/batches.ts';
 import { type CommandPart, CommandReader } from './any/command-reader.ts';
+import { readInline } from './any/inline-command.ts';
 import { BlockedCommand } from './blocked-command.ts';
 import { costOfCall } from './call-cost.ts';
 import type { Client } from './client-state.ts';
@@ -333,6 +334,16 @@ export class CommandRunner {
   refuseSkipped(error: string): void {
     this.failTransaction();
     this.refuse(error);
+  }
+
+  /**
+   * Called for a parked command that will never run. Its transaction must not run without it. If it is EXEC, the
+   * transaction ends, because the client can send all commands again.
+   */
+  abandonCommand(command: Uint8Array): void {
+    const frame = readInline(command, 0, command.length) ?? command;
+    const row = reader.read(frame, 0, frame.length) ? reader.row() : undefined;
+    this.#context.engine.refuseCommand(this.#handle, row?.name === 'EXEC');
   }
 
   /** Called for each command that is refused before it runs. */

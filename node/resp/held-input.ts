@@ -87,6 +87,11 @@ export class HeldInput {
     }
   }
 
+  /** The first command, which must be complete. The view is valid until the next change. */
+  get firstCommand(): Uint8Array {
+    return this.view(0, this.#commandEnd());
+  }
+
   /** Removes the first command, which must be complete. */
   dropCommand(): void {
     this.drop(this.#commandEnd());

@@ -385,6 +385,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** Replies to the parked command with an error and skips it. */
   refuseParked(error: string | undefined): void {
     if (this.#closed || this.#runner.blocked !== 'parked') return;
+    this.#runner.abandonCommand(this.#held.firstCommand);
     this.#held.dropCommand();
     this.#runner.refuse(error);
     this.advance();

@@ -230,9 +230,10 @@ export function settleConnection(connection: f64, kept: bool): void {
   if (!kept) distrustWatched(connectionAt(connection));
 }
 /** Called when JavaScript has refused a command of the connection. If it was one of a transaction, EXEC fails. */
-export function refuseCommand(connection: f64): void {
+export function refuseCommand(id: u32, connection: f64, isExec: bool): void {
   forgetIncomplete(connection);
-  failQueue(connectionAt(connection));
+  if (isExec) endTransaction(threadAt(id), connectionAt(connection));
+  else failQueue(connectionAt(connection));
 }
 /** Called when the incomplete command of the connection will not be continued here. */
 export function forgetIncomplete(connection: f64): void {
