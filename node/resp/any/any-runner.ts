@@ -13,7 +13,7 @@ import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits } from '../commands/command.ts';
 import { frameEnd } from '../frame.ts';
 import { AnyTransaction } from './any-transaction.ts';
-import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
+import { BlockingRequest, nulls, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
 import { findClusterCommand } from './cluster-commands.ts';
@@ -29,6 +29,7 @@ import { explainSeveralSlots, severalSlots } from './several-slots.ts';
 import { WatchedKeys } from './watched-keys.ts';
 
 const reader = new CommandReader();
+const minus = 0x2d;
 const clientHasLeft =
   '-ERR the client has closed its connection, so the command takes no element\r\n';
 
@@ -42,6 +43,8 @@ export class AnyRunner extends CommandRunner {
   #rest: ClientChunk | undefined;
   #transaction: AnyTransaction | undefined;
   #watched: WatchedKeys | undefined;
+  /** A valid WATCH has failed. The transaction can follow in the same pipeline, and must not run without its check. */
+  #isWatchLost = false;
   /** The engine has seen the beginning of an incomplete command. */
   #engineHasPart = false;
 
@@ -172,6 +175,7 @@ export class AnyRunner extends CommandRunner {
     this.#transaction = undefined;
     this.#watched?.free();
     this.#watched = undefined;
+    this.#isWatchLost = false;
   }
 
   /** Returns the number of commands that have their replies already. */
@@ -188,6 +192,7 @@ export class AnyRunner extends CommandRunner {
     } else if (row.name === 'EXEC') {
       if (transaction.isAborted) this.#replyNow(messages.EXEC_ABORT);
       else if (transaction.hasSeveralSlots(this.#watched?.slot)) this.#replyNow(severalSlots);
+      else if (this.#isWatchLost) this.#replyNow(nulls[this.#options.client.protocol].toString());
       else this.#execute(transaction);
       this.#endTransaction();
     } else {
@@ -225,6 +230,7 @@ export class AnyRunner extends CommandRunner {
     } else if (!versions.every((version) => /^(0|[1-9]\d{0,15})$/.test(version))) {
       this.#replyNow(messages.NOT_AN_INTEGER);
     } else if (keys.length > watchedAtOnceMax || !watched.reserve(keys)) {
+      this.#isWatchLost = true;
       this.#replyNow(messages.TOO_MANY_WATCHED);
     } else {
       this.#watched = watched;
@@ -243,8 +249,10 @@ export class AnyRunner extends CommandRunner {
     const running = this.#beginWaiting(1);
     watched.read(keys, {
       ...{ router: this.#router, protocol, database, isGone: () => owner.isClosed },
-      onReply: (replies, heldBytes) =>
-        this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running),
+      onReply: (replies, heldBytes) => {
+        this.#isWatchLost ||= replies[0] === minus;
+        this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running);
+      },
     });
     running.isHere = false;
   }

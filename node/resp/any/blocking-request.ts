@@ -52,7 +52,8 @@ export interface BlockingOptions {
   readonly onReplies: (replies: Uint8Array) => void;
 }
 
-const nulls: Readonly<Record<2 | 3, Buffer>> = {
+/** The null array, by version of the protocol. */
+export const nulls: Readonly<Record<2 | 3, Buffer>> = {
   2: Buffer.from('*-1\r\n'),
   3: Buffer.from('_\r\n'),
 };

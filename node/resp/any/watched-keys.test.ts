@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { messages } from '../../engine/reply-texts.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
@@ -126,5 +127,31 @@ describe('WATCH on the port any', () => {
     await client.expect(['MULTI'], '+OK\r\n');
     await client.expect(['SET', 'b', '1'], '+QUEUED\r\n');
     await client.expect(['EXEC'], severalSlots);
+  });
+
+  it('lets EXEC fail if it could not watch a key', async () => {
+    await using served = await serveAny(1, { shards: 1 });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await client.expect(['WATCH', ...Array(513).fill('k')], messages.TOO_MANY_WATCHED);
+    for (const reply of ['*-1\r\n', '*1\r\n:1\r\n']) {
+      await client.expect(['MULTI'], '+OK\r\n');
+      await client.expect(['INCR', 'k'], '+QUEUED\r\n');
+      await client.expect(['EXEC'], reply);
+    }
+  });
+
+  it('lets EXEC fail if no leader has sent the versions', async () => {
+    await using served = await serveAny(1, { shards: 1, settings: { promiseMilliseconds: 1 } });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const { forwardPatienceMsMin } = serverLimits;
+    served.lead(0, undefined);
+    Object.assign(serverLimits, { forwardPatienceMsMin: 0 });
+    const reply = await runCommand(client, 'WATCH', 'k').finally(() =>
+      Object.assign(serverLimits, { forwardPatienceMsMin }),
+    );
+    expect(String(reply)).to.contain('CLUSTERDOWN');
+    served.lead(0, 0);
+    await client.expect(['MULTI'], '+OK\r\n');
+    await client.expect(['EXEC'], '*-1\r\n');
   });
 });
