@@ -35,17 +35,17 @@ export class NodeReaders {
       () => this.#closeUnused(clock.monotonicMs() - this.#forgetMs),
       this.#forgetMs,
     ).unref();
-    const known = this.#readers.get(id);
-    const reader = known ?? { changed: new ChangedKeys(engine.arena), number, usedMs: 0 };
-    const isNext = known !== undefined && number === known.number + 1;
-    reader.number = number;
-    reader.usedMs = untilMs;
-    if (!isNext) {
-      reader.changed.close();
-      reader.changed.listen();
-      this.#readers.set(id, reader);
+    const reader = this.#readers.get(id);
+    if (reader === undefined || number !== reader.number + 1) {
+      // The call whose reply is lost can still wait. It must not take the keys of later calls.
+      const changed = new ChangedKeys(engine.arena);
+      changed.listen();
+      reader?.changed.close();
+      this.#readers.set(id, { changed, number, usedMs: untilMs });
       return { keys: [], isIncomplete: true };
     }
+    reader.number = number;
+    reader.usedMs = untilMs;
     for (;;) {
       const list = reader.changed.read(serverLimits.changedKeysOfNode);
       const isLate = clock.monotonicMs() >= untilMs;

@@ -5,7 +5,10 @@ import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import { type Served, serveResp } from '../../server/testing/serve-resp.ts';
+import type { ClientRequest, RequestRouter } from '../any/request-router.ts';
+import type { Subscriber } from '../pubsub/subscriptions.ts';
 import { NodeReaders } from './changed-keys-command.ts';
+import { OtherNodes } from './other-nodes.ts';
 
 describe('CLIENT TRACKING on the port any', () => {
   it('reports the changes of all nodes, whichever way they are made', async () => {
@@ -72,5 +75,54 @@ describe('CLIENT TRACKING on the port any', () => {
       const reply = await runCommand(client, 'CHANGEDKEYS', 'x', '1');
       expect(String(reply)).to.contain("unknown command 'CHANGEDKEYS'");
     }
+  });
+
+  it('gives no keys to a call whose answer is lost', async () => {
+    await using served = await serveAny(1);
+    const { services, port } = served.nodes[0] as Served;
+    await using writer = await RawClient.connect(port);
+    const readers = new NodeReaders();
+    await readers.read(services, 'one', 1);
+    const lost = readers.read(services, 'one', 2);
+    expect((await readers.read(services, 'one', 2)).isIncomplete).to.equal(true);
+    await runCommand(writer, 'SET', 'k', '1');
+    await lost;
+    expect((await readers.read(services, 'one', 3)).keys).to.deep.equal(['k']);
+  });
+
+  it('begins again after a failed call, and drops everything when the node is gone', async () => {
+    const ids: unknown[] = [];
+    const lists: boolean[] = [];
+    const router = {
+      otherNodes: () => (ids.length < 2 ? ['1'] : []),
+      release: () => {},
+      send: ({ commands, onReplies }: ClientRequest) => {
+        ids.push(String(commands).split('\r\n')[4]);
+        onReplies(Buffer.from(ids.length === 1 ? '' : '$1\r\n\0\r\n'));
+      },
+    } as unknown as RequestRouter;
+    await new OtherNodes({ router, onChanges: (list) => lists.push(list.isIncomplete) }).open();
+    while (lists.length < 2) await wait(5);
+    expect([new Set(ids).size, lists]).to.deep.equal([2, [true, false, true]]);
+  });
+
+  it('asks the other nodes if the last client has left while a new one began', async () => {
+    await using served = await serveAny(2);
+    const { tracking } = (served.nodes[0] as Served).services;
+    await using tracker = await RawClient.connect(served.ports[0] ?? 0);
+    await using writer = await RawClient.connect(served.ports[1] ?? 0);
+    const last = { isDirect: true, client: { updateGuard: () => {} } } as Subscriber;
+    const start = tracking.start.bind(tracking);
+    tracking.start = async (who, options) => {
+      await start(last, options);
+      const started = start(who, options);
+      tracking.stop(last);
+      return await started;
+    };
+    await runCommand(tracker, 'HELLO', '3');
+    await tracker.expect(['CLIENT', 'TRACKING', 'ON'], '+OK\r\n');
+    await tracker.expect(['GET', 'a'], '_\r\n');
+    await writer.expect(['SET', 'a', '1'], '+OK\r\n');
+    expect(await readReply(tracker)).to.deep.equal(['invalidate', ['a']]);
   });
 });

@@ -50,15 +50,19 @@ export class OtherNodes {
   }
 
   async #follow(node: string, onAnswer: () => void): Promise<void> {
-    const id = randomUUID();
+    let id = randomUUID();
     const { router, onChanges } = this.#options;
     for (let number = 1; this.#isOpen && router.otherNodes().includes(node); number++) {
       const list = unpackList(await this.#ask(node, ['CHANGEDKEYS', id, String(number)]));
       onChanges(list ?? { keys: [], isIncomplete: true });
       onAnswer();
-      // The node is gone, or has an older build.
-      if (list === undefined) await wait(serverLimits.lostNodeMs, undefined, { ref: false });
+      if (list !== undefined) continue;
+      // The node is gone, or has an older build. It can still put later keys into the lost answer.
+      id = randomUUID();
+      await wait(serverLimits.lostNodeMs, undefined, { ref: false });
     }
+    // Nobody reports the changes of this node since its last answer.
+    if (this.#isOpen) onChanges({ keys: [], isIncomplete: true });
     onAnswer();
   }
 

@@ -52,6 +52,8 @@ export class Tracking {
   /** The changes that clients don't know yet. */
   readonly #unsent = new Map<Subscriber, Changes>();
   #timer: NodeJS.Timeout | undefined;
+  /** Clients that wait for the first answers of the other nodes. */
+  #starting = 0;
   #isChecking = false;
   #isCheckRequested = false;
 
@@ -78,9 +80,16 @@ export class Tracking {
 
   /** Begins to track the keys of a client, or changes its options. Returns an error if there is no memory. */
   async start(who: Subscriber, options: TrackingOptions): Promise<string | undefined> {
-    const { client } = who;
+    this.#starting++;
     if (!who.isDirect) await this.#others?.open();
-    if (who.isClosed) return undefined;
+    this.#starting--;
+    const error = who.isClosed ? undefined : this.#addClient(who, options);
+    this.#closeIfUnused();
+    return error;
+  }
+
+  #addClient(who: Subscriber, options: TrackingOptions): string | undefined {
+    const { client } = who;
     const before = client.tracking?.options;
     const freed = before?.mode === 'broadcast' ? TrackedPrefixes.costOf(before.prefixes) : 0;
     const bytes = this.#prefixes.bytes - freed + TrackedPrefixes.costOf(options.prefixes);
@@ -109,7 +118,11 @@ export class Tracking {
     who.client.updateGuard();
     this.#unsent.delete(who);
     this.#manyKeys.delete(who);
-    if (this.#clients.size > 0) return;
+    this.#closeIfUnused();
+  }
+
+  #closeIfUnused(): void {
+    if (this.#clients.size > 0 || this.#starting > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
     this.#changed.close();
