@@ -221,7 +221,7 @@ export class CommandGuard {
   #trackKeys(row: CommandRow): void {
     const { client, context, output } = this.#options;
     const { tracking } = client;
-    if (tracking?.remembersReads !== true || !fits(row.arity, reader.count)) return;
+    if (tracking?.remembersReads !== true) return;
     const written = findWrittenKeys(row, reader);
     if (written.length > 0) context.tracking.expectWrites(output, written);
     const keys = tracking.findReadKeys(row, reader);
@@ -280,7 +280,7 @@ function repeatReads(
     if (next === at) return;
     at = next;
     const row = reader.row();
-    if (row !== undefined && fits(row.arity, reader.count)) tracking.findReadKeys(row, reader);
+    if (row !== undefined) tracking.findReadKeys(row, reader);
   }
 }
 

@@ -326,12 +326,14 @@ export class CommandRunner {
    * counts the command.
    */
   deny(error: string): void {
+    this.#client.tracking?.skipCommand();
     this.failTransaction();
     this.replyWith((reply) => reply.error(error));
   }
 
   /** Replies to a command that was skipped while it arrived. A transaction that contains it fails. */
   refuseSkipped(error: string): void {
+    this.#client.tracking?.skipCommand();
     this.failTransaction();
     this.refuse(error);
   }
@@ -344,6 +346,7 @@ export class CommandRunner {
     const frame = readInline(command, 0, command.length) ?? command;
     const row = reader.read(frame, 0, frame.length) ? reader.row() : undefined;
     this.#context.engine.refuseCommand(this.#handle, row?.name === 'EXEC');
+    this.#client.tracking?.skipCommand(row);
   }
 
   /** Called for each command that is refused before it runs. */

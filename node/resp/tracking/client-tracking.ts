@@ -2,6 +2,7 @@
 import { type CommandRow, canWrite } from '../../engine/command-table/command-row.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { CommandReader } from '../any/command-reader.ts';
+import { fits } from '../commands/command.ts';
 import { isKey, keysOf } from '../commands/command-keys.ts';
 
 /** Which keys the client caches. `broadcast`: perhaps all, so the node remembers none. */
@@ -57,6 +58,10 @@ export class ClientTracking {
 
   /** Returns the keys that the client can cache after the command in the reader. Call it before the command runs. */
   findReadKeys(row: CommandRow, reader: CommandReader): ReadKeys {
+    if (!fits(row.arity, reader.count)) {
+      this.skipCommand(row);
+      return nothing;
+    }
     // CLIENT CACHING itself is no next command.
     if (row.name === 'CLIENT') return nothing;
     if (row.name === 'MULTI') {
@@ -78,6 +83,12 @@ export class ClientTracking {
     return row.name === 'DISCARD' ? nothing : keys;
   }
 
+  /** A command was refused. It still ends the effect of CLIENT CACHING, and EXEC ends its transaction. */
+  skipCommand(row?: CommandRow): void {
+    if (row?.name === 'EXEC') this.#queued = undefined;
+    if (this.#queued === undefined) this.isCachingSet = false;
+  }
+
   get #isCached(): boolean {
     return this.options.mode === 'opt-in' ? this.isCachingSet : !this.isCachingSet;
   }
@@ -92,7 +103,7 @@ function keysRead(row: CommandRow, reader: CommandReader): ReadKeys {
 
 /** Returns the keys that the command in the reader can change. */
 export function findWrittenKeys(row: CommandRow, reader: CommandReader): ReadKeys {
-  if (!canWrite(row)) return nothing;
+  if (!canWrite(row) || !fits(row.arity, reader.count)) return nothing;
   // FLUSHALL and FLUSHDB
   return row.keys.length === 0 ? 'many' : listKeys(row, reader);
 }

@@ -291,4 +291,26 @@ describe('CLIENT TRACKING', () => {
     const info = (await runCommand(tracker, 'CLIENT', 'TRACKINGINFO')) as Map<string, unknown>;
     expect(info.get('flags')).to.deep.equal(new Set(['on', 'broken_redirect']));
   });
+
+  for (const lines of [
+    ['MULTI', 'EXEC x'],
+    ['MULTI', 'GET a', 'EXEC'],
+    ['CLIENT CACHING NO', 'GET a'],
+    ['CLIENT CACHING NO', 'GET'],
+    ['CLIENT CACHING NO', 'UNKNOWN'],
+  ]) {
+    it(`tracks the next read after the refusal of ${lines.join(', ')}`, () =>
+      withTracker(
+        ['OPTOUT'],
+        async (tracker, writer, { engine }) => {
+          engine.publish(3, { role: 'starting' });
+          expect(await readReply(tracker)).to.deep.equal(['invalidate', null]);
+          for (const line of lines) await runCommand(tracker, ...line.split(' '));
+          await tracker.expect(['GET', 'b'], '_\r\n');
+          await runCommand(writer, 'SET', 'b', '1');
+          expect(await readReply(tracker)).to.deep.equal(invalidated('b'));
+        },
+        { settings: { promiseMilliseconds: 20 } },
+      ));
+  }
 });
