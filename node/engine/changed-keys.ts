@@ -3,6 +3,7 @@
  * them while anybody listens.
  */
 import { engineLimits } from './limits.ts';
+import { controlBlock } from './serving.ts';
 import { addressOfWord, keyRingsAddress } from './shared-words.ts';
 import type { Arena } from './types.ts';
 
@@ -41,6 +42,8 @@ export class ChangedKeys {
   readonly #positions: Position[];
   /** By shard: an even number means that this node leads. It rises with each change. */
   readonly #leaderships = new Uint32Array(engineLimits.shardsMax);
+  /** By shard: 1 if clients can read the copy of this node. */
+  readonly #readable = new Uint8Array(engineLimits.shardsMax);
   #listens = false;
   #listensToCopies = false;
 
@@ -61,7 +64,7 @@ export class ChangedKeys {
 
   /** Whether this node has lost a shard since the last call. Another node can have changed its keys. */
   hasLostShard(): boolean {
-    let isLost = false;
+    let isLost = this.#listensToCopies && this.#hasLostCopy();
     for (let shard = 0; shard < engineLimits.shardsMax; shard++) {
       const before = this.#leaderships[shard] as number;
       const now = Atomics.load(this.#words, firstShard + shard * shardWords);
@@ -73,10 +76,22 @@ export class ChangedKeys {
     return isLost;
   }
 
-  /** Also reports writes that this node applies to its copies of other nodes' shards. */
+  #hasLostCopy(): boolean {
+    const first = firstShard + (controlBlock.replicaReadable >> 2);
+    let isLost = false;
+    for (let shard = 0; shard < engineLimits.shardsMax; shard++) {
+      const now = Atomics.load(this.#words, first + shard * shardWords);
+      isLost ||= now === 0 && this.#readable[shard] === 1;
+      this.#readable[shard] = now;
+    }
+    return isLost;
+  }
+
+  /** Also reports the loss of copies, and writes that this node applies to its copies of other nodes' shards. */
   listenToCopies(): void {
     if (this.#listensToCopies || !this.#listens) return;
     this.#listensToCopies = true;
+    this.#hasLostCopy();
     Atomics.add(this.#words, copyListeners, 1);
   }
 

@@ -50,8 +50,9 @@ export const select: ServerCommand = {
 export const readOnly: ServerCommand = {
   name: 'READONLY',
   arity: 1,
-  run: ({ connection, reply }) => {
+  run: ({ connection, services, reply }) => {
     connection.setReadOnly(true);
+    services.tracking.followCopies(connection.client);
     reply.ok();
   },
 };

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { makeHarness, run } from '../../engine/testing/engine-harness.ts';
 import {
   expectReplies,
   readReply,
@@ -311,6 +312,28 @@ describe('CLIENT TRACKING', () => {
           expect(await readReply(tracker)).to.deep.equal(invalidated('b'));
         },
         { settings: { promiseMilliseconds: 20 } },
+      ));
+  }
+
+  for (const mode of ['NOLOOP', 'BCAST']) {
+    it(`reports the changes and the loss of a copy after READONLY, with ${mode}`, () =>
+      withTracker(
+        [mode],
+        async (tracker, _, { engine }) => {
+          engine.publish(0, { role: 'elsewhere', replicaReadable: true });
+          expect(await readReply(tracker)).to.deep.equal(['invalidate', null]);
+          expect(await tracker.send('READONLY\r\nGET k\r\n').read(8)).to.equal('+OK\r\n_\r\n');
+          const leader = makeHarness({ shards: 1, hashSeed: 42n });
+          leader.engine.setReplicated(0, true);
+          run(leader, ['SET', 'k', '1']);
+          const batch = leader.engine.seal(0);
+          if (typeof batch !== 'object') throw new Error('nothing was sealed');
+          engine.apply(0, [batch.content]);
+          expect(await readReply(tracker)).to.deep.equal(invalidated('k'));
+          engine.publish(0, { role: 'elsewhere' });
+          expect(await readReply(tracker)).to.deep.equal(['invalidate', null]);
+        },
+        { shards: 1 },
       ));
   }
 });

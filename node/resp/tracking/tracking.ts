@@ -103,10 +103,15 @@ export class Tracking {
     if (options.mode === 'broadcast') this.#prefixes.add(who, options.prefixes);
     client.updateGuard();
     this.#clients.add(who);
-    if (this.#timer !== undefined) return undefined;
     this.#changed.listen();
-    this.#timer = setInterval(() => this.#check(), serverLimits.changedKeysMs).unref();
+    this.followCopies(client);
+    this.#timer ??= setInterval(() => this.#check(), serverLimits.changedKeysMs).unref();
     return undefined;
+  }
+
+  /** Call this after READONLY, because this node then also answers with its copies of other nodes' shards. */
+  followCopies({ readOnly, tracking }: Subscriber['client']): void {
+    if (readOnly && tracking !== undefined) this.#changed.listenToCopies();
   }
 
   /** Ends tracking. The client gets no more messages. */
@@ -133,8 +138,6 @@ export class Tracking {
 
   /** The client can cache these keys after its next command. Call it before the command runs. */
   rememberReads(who: Subscriber, keys: ReadKeys): void {
-    // This node can also answer with its copies of other nodes' shards.
-    if (who.client.readOnly) this.#changed.listenToCopies();
     if (keys === 'many') {
       this.#manyKeys.add(who);
       return;
