@@ -128,6 +128,7 @@ export class CommandGuard {
       context.time.addWork(serverLimits.clockBytes);
     }
     runner.consumed = at;
+    context.tracking.countQueued(client);
     output.endReplies();
     return commands;
   }

@@ -142,6 +142,8 @@ export const serverLimits = {
   trackedArgumentsMax: 1024,
   /** The length of these keys together. An open transaction keeps their names on the heap. */
   trackedNamesBytesMax: 256 * kibibyte,
+  /** The part of the memory for cached names that all open transactions can use. Larger: they displace more keys. */
+  trackedQueuedShare: 1 / 2,
   /**
    * Longest channel, prefix or tracked key in a Map. The hash of a longer string is its length in V8.
    * So each search would compare all names of that length.

@@ -22,6 +22,8 @@ export interface TrackingOptions {
 export type ReadKeys = readonly string[] | 'many';
 
 const nothing: readonly string[] = [];
+/** Memory of a queued key in addition to its name. */
+const queuedKeyBytes = 32;
 
 export class ClientTracking {
   options: TrackingOptions;
@@ -29,6 +31,8 @@ export class ClientTracking {
   isRedirectBroken = false;
   /** CLIENT CACHING was called: the opposite of the mode applies to the next command or transaction. */
   isCachingSet = false;
+  /** Memory of the queued keys at the last call of `limitQueued`. */
+  queuedBytes = 0;
   /** Keys of the commands that wait for EXEC. */
   #queued: ReadKeys | undefined;
   /** The state at the last call of `keepState`. */
@@ -54,6 +58,16 @@ export class ClientTracking {
   restoreState(): void {
     this.isCachingSet = this.#kept?.isCachingSet ?? false;
     this.#queued = this.#kept?.queued;
+  }
+
+  /** Ends a series of `findReadKeys`. Forgets the queued keys if they need more than `bytesMax`. */
+  limitQueued(bytesMax: number): void {
+    const keys = typeof this.#queued === 'object' ? this.#queued : nothing;
+    const bytes = keys.reduce((sum, { length }) => sum + length + queuedKeyBytes, 0);
+    const hasRoom = bytes === 0 || bytes <= bytesMax;
+    if (!hasRoom) this.#queued = 'many';
+    this.queuedBytes = hasRoom ? bytes : 0;
+    this.#kept = undefined;
   }
 
   /** Returns the keys that the client can cache after the command in the reader. Call it before the command runs. */

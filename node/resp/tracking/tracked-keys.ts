@@ -1,12 +1,11 @@
-/** Which clients of a thread cache which keys. Its memory is bounded. */
-import type { Subscriber } from '../pubsub/subscriptions.ts';
+/** Which clients of a thread cache which keys. Its memory is bounded: entries can outlive a connection, so they contain only its ID. */
 
 /** Memory of an entry in addition to the name: the map, the set of clients, and the text. */
 const entryBytes = 250;
 
 export class TrackedKeys {
   /** Names have one character for each byte. In the order in which they were read first. */
-  readonly #readers = new Map<string, Set<Subscriber>>();
+  readonly #readers = new Map<string, Set<number>>();
   readonly #bytesMax: () => number;
   #bytes = 0;
 
@@ -18,7 +17,7 @@ export class TrackedKeys {
     return this.#readers.size > 0 && this.#bytes > this.#bytesMax();
   }
 
-  add(key: string, reader: Subscriber): void {
+  add(key: string, reader: number): void {
     const readers = this.#readers.get(key);
     if (readers === undefined) {
       this.#readers.set(key, new Set([reader]));
@@ -29,12 +28,12 @@ export class TrackedKeys {
     }
   }
 
-  has(key: string, reader: Subscriber): boolean {
+  has(key: string, reader: number): boolean {
     return this.#readers.get(key)?.has(reader) === true;
   }
 
   /** Forgets a key, and returns the clients that cache it. */
-  take(key: string): Iterable<Subscriber> {
+  take(key: string): Iterable<number> {
     const readers = this.#readers.get(key);
     if (readers === undefined) return [];
     this.#readers.delete(key);

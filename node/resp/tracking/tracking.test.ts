@@ -9,6 +9,7 @@ import {
 } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { type Served, type ServeOptions, serveResp } from '../../server/testing/serve-resp.ts';
+import type { Subscriber } from '../pubsub/subscriptions.ts';
 
 /** Runs a test with a client that tracks keys, and another one that writes. */
 async function withTracker(
@@ -336,4 +337,52 @@ describe('CLIENT TRACKING', () => {
         { shards: 1 },
       ));
   }
+
+  it('keeps no messages for a client that has closed before its last reply', () =>
+    withTracker([], async (tracker, writer, { services: { tracking } }) => {
+      let looks = 0;
+      const closed = {
+        ...{ isDirect: true, client: { id: -1, updateGuard: () => {} } },
+        get hasMissingReplies() {
+          return ++looks > 0;
+        },
+      } as Subscriber;
+      await tracking.start(closed, {
+        mode: 'reads',
+        prefixes: [],
+        skipsOwnWrites: false,
+        redirect: 0,
+      });
+      tracking.rememberReads(closed, ['k']);
+      tracking.stop(closed);
+      await runCommand(tracker, 'GET', 'k');
+      await runCommand(writer, 'SET', 'k', '1');
+      expect(await readReply(tracker)).to.deep.equal(invalidated('k'));
+      expect(looks).to.equal(0);
+    }));
+
+  it('bounds the names of all open transactions together', () =>
+    withTracker(
+      [],
+      async (tracker, writer, { port }) => {
+        const key = 'k'.repeat(3000);
+        const expectMessage = async (keys: unknown): Promise<void> => {
+          for (const words of [['MULTI'], ['GET', key], ['EXEC']]) {
+            await runCommand(tracker, ...words);
+          }
+          await runCommand(writer, 'SET', key, '1');
+          expect(await readReply(tracker)).to.deep.equal(['invalidate', keys]);
+        };
+        for (const end of ['DISCARD', 'RESET']) {
+          await using other = await RawClient.connect(port);
+          await runCommand(other, 'CLIENT', 'TRACKING', 'ON');
+          await runCommand(other, 'MULTI');
+          await runCommand(other, 'GET', key);
+          await expectMessage(null);
+          await runCommand(other, end);
+          await expectMessage([key]);
+        }
+      },
+      { pubsubBounds: { queuedBytesMax: 2 ** 20, subscriptionBytesMax: 10_000 } },
+    ));
 });

@@ -37,7 +37,8 @@ type Changes = Map<string, boolean> | 'all';
 
 export class Tracking {
   readonly #context: TrackingContext;
-  readonly #clients = new Set<Subscriber>();
+  /** By ID. */
+  readonly #clients = new Map<number, Subscriber>();
   readonly #keys: TrackedKeys;
   /** Clients that have read many keys at once. They drop all at the next change of any key. */
   readonly #manyKeys = new Set<Subscriber>();
@@ -54,12 +55,16 @@ export class Tracking {
   #timer: NodeJS.Timeout | undefined;
   /** Clients that wait for the first answers of the other nodes. */
   #starting = 0;
+  /** Memory of the names that open transactions will read. */
+  #queuedBytes = 0;
   #isChecking = false;
   #isCheckRequested = false;
 
   constructor(context: TrackingContext) {
     this.#context = context;
-    this.#keys = new TrackedKeys(() => context.keyBytesMax() - this.#prefixes.bytes);
+    this.#keys = new TrackedKeys(
+      () => context.keyBytesMax() - this.#prefixes.bytes - this.#queuedBytes,
+    );
     this.#changed = new ChangedKeys(context.engine.arena);
   }
 
@@ -102,7 +107,7 @@ export class Tracking {
     else client.tracking.options = options;
     if (options.mode === 'broadcast') this.#prefixes.add(who, options.prefixes);
     client.updateGuard();
-    this.#clients.add(who);
+    this.#clients.set(client.id, who);
     this.#changed.listen();
     this.followCopies(client);
     this.#timer ??= setInterval(() => this.#check(), serverLimits.changedKeysMs).unref();
@@ -116,7 +121,8 @@ export class Tracking {
 
   /** Ends tracking. The client gets no more messages. */
   stop(who: Subscriber): void {
-    if (!this.#clients.delete(who)) return;
+    if (!this.#clients.delete(who.client.id)) return;
+    this.#queuedBytes -= who.client.tracking?.queuedBytes ?? 0;
     const { options } = who.client.tracking ?? {};
     if (options?.mode === 'broadcast') this.#prefixes.delete(who, options.prefixes);
     who.client.tracking = undefined;
@@ -142,7 +148,7 @@ export class Tracking {
       this.#manyKeys.add(who);
       return;
     }
-    for (const key of keys) this.#keys.add(key, who);
+    for (const key of keys) this.#keys.add(key, who.client.id);
     if (!this.#keys.isFull || this.#isCheckRequested) return;
     this.#isCheckRequested = true;
     // Not now: a message must not come before the reply.
@@ -161,7 +167,16 @@ export class Tracking {
       this.#unsent.set(who, 'all');
       return;
     }
-    for (const key of keys) if (this.#keys.has(key, who)) this.#addFor(who, key);
+    for (const key of keys) if (this.#keys.has(key, who.client.id)) this.#addFor(who, key);
+  }
+
+  /** Counts the names that the client's open transaction will read. Call it after the client's commands have run. */
+  countQueued({ tracking }: Subscriber['client']): void {
+    if (tracking === undefined) return;
+    const room = this.#context.keyBytesMax() - this.#prefixes.bytes;
+    const others = this.#queuedBytes - tracking.queuedBytes;
+    tracking.limitQueued(room * serverLimits.trackedQueuedShare - others);
+    this.#queuedBytes = others + tracking.queuedBytes;
   }
 
   #check(): void {
@@ -187,7 +202,8 @@ export class Tracking {
         if (time.isOverAfter(this.#prefixes.costOfSearch)) await time.nextTurn();
       }
       while (this.#keys.isFull) {
-        this.#forgetOldest();
+        // Without memory for its name, the key counts as changed.
+        this.#invalidateKey(this.#keys.oldest ?? '');
         if (time.isOverAfter(costOfPush)) await time.nextTurn();
       }
       await this.#sendAll();
@@ -195,16 +211,17 @@ export class Tracking {
     }
   }
 
-  /** Without memory for its name, the key counts as changed. */
-  #forgetOldest(): void {
-    const { oldest = '' } = this.#keys;
-    for (const who of this.#keys.take(oldest)) this.#addFor(who, oldest);
+  #invalidateKey(key: string): void {
+    for (const id of this.#keys.take(key)) {
+      const who = this.#clients.get(id);
+      if (who !== undefined) this.#addFor(who, key);
+    }
   }
 
   #addChange(key: string): void {
     for (const who of this.#manyKeys) this.#unsent.set(who, 'all');
     this.#manyKeys.clear();
-    for (const who of this.#keys.take(key)) this.#addFor(who, key);
+    this.#invalidateKey(key);
     for (const who of this.#prefixes.find(key)) {
       if (who.client.user.mayAccess(Buffer.from(key, 'latin1'))) this.#addFor(who, key);
     }
@@ -221,7 +238,7 @@ export class Tracking {
 
   #dropAll(): void {
     this.#keys.clear();
-    for (const who of this.#clients) this.#unsent.set(who, 'all');
+    for (const who of this.#clients.values()) this.#unsent.set(who, 'all');
   }
 
   async #sendAll(): Promise<void> {
