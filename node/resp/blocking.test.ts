@@ -77,10 +77,11 @@ for (const [name, serve] of Object.entries(servers)) {
       withClients(async (first, _, other) => {
         await first.expect(['BLPOP', 'k', '0.02'], '*-1\r\n');
         await first.expect(['BLMOVE', '{k}', '{k}2', 'LEFT', 'LEFT', '0.02'], '*-1\r\n');
-        for (const timeout of ['2e-2', '5E-05', '+0.01']) {
+        const zeros = '0'.repeat(5116);
+        for (const timeout of ['2e-2', '5E-05', '+0.01', `${zeros}.01`, `0.${zeros}1`]) {
           await first.expect(['BLPOP', 'k', timeout], '*-1\r\n');
         }
-        for (const timeout of ['1e', '0x0.1', 'nan', `1${'0'.repeat(40)}e-42`]) {
+        for (const timeout of ['1e', '0x0.1', 'nan', `${zeros}0.01`, `1${'0'.repeat(40)}e-42`]) {
           expect(await first.command('BLPOP', 'k', timeout).line()).to.match(/is not a float/);
         }
         await first.expect(['BLPOP', 'k', '1e100'], '-ERR timeout is out of range\r\n');

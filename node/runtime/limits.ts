@@ -127,6 +127,8 @@ export const serverLimits = {
   subscriptionBytesMax: 32 * mebibyte,
   /** Time between two looks whether the volume has everything, while a client waits with SAVE. */
   syncCheckMs: 10,
+  /** Longest time-out of BLPOP and its relatives. The engine refuses longer ones, as Redis does. */
+  timeoutBytesMax: 5119,
   /** Time between two looks for changed keys while clients cache some. A look takes about 1 µs. */
   changedKeysMs: 5,
   /**

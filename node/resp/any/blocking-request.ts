@@ -25,7 +25,9 @@ export function waitingTimeMs(
     return block === undefined ? undefined : Number(block);
   }
   const timeout = reader.argument(keys[0]?.counted === true ? 1 : reader.count - 1);
-  return Math.ceil(Number(Buffer.from(timeout.subarray(0, 32)).toString('latin1')) * 1000);
+  const text = Buffer.from(timeout.subarray(0, serverLimits.timeoutBytesMax)).toString('latin1');
+  // The engine also rounds up decimals that are too small for a double.
+  return Math.ceil(Number(text) * 1000) || (/^0*\.0*[1-9]\d*$/.test(text) ? 1 : 0);
 }
 
 /** Names the first key of the command in the reader. Undefined: it reads a stream, whose readers don't take turns. */

@@ -28,14 +28,17 @@ const SECONDS_MAX: u64 = 9223372036854775;
 const DOT: u32 = 46;
 const MINUS: u32 = 45;
 const LETTER_X: u32 = 120;
-/** The port `any` reads only so many bytes of a time-out (node/resp/any/blocking-request.ts). */
-const TIMEOUT_BYTES_MAX: u32 = 32;
+/** Longest time-out with an exponent. A double needs no more characters. */
+const EXPONENT_TIMEOUT_BYTES_MAX: u32 = 32;
+/** The port `any` reads only so many bytes of a time-out (`timeoutBytesMax` in node/runtime/limits.ts). */
+const TIMEOUT_BYTES_MAX: u32 = 5119;
 
 /**
  * Parses a time-out in seconds, which can have decimals. Stores it in `thread.number` as milliseconds, rounded up
  * (0: wait without a limit). Returns PROCEED, or what the command must return.
  */
 export function parseTimeout(thread: Thread, index: u32): i32 {
+  if (argumentLength(thread, index) > TIMEOUT_BYTES_MAX) return fail(thread, MESSAGE_TIMEOUT, MESSAGE_TIMEOUT_LENGTH);
   const end = argumentAt(thread, index) + argumentLength(thread, index);
   let at = argumentAt(thread, index);
   const isNegative = at < end && load<u8>(at) == MINUS;
@@ -79,7 +82,7 @@ export function parseTimeout(thread: Thread, index: u32): i32 {
 function parseOtherTimeout(thread: Thread, index: u32): i32 {
   const from = argumentAt(thread, index);
   const length = argumentLength(thread, index);
-  let isDecimal = length <= TIMEOUT_BYTES_MAX;
+  let isDecimal = length <= EXPONENT_TIMEOUT_BYTES_MAX;
   for (let at: u32 = 0; isDecimal && at < length; at++) isDecimal = (<u32>load<u8>(from + at) | 32) != LETTER_X;
   const seconds = isDecimal ? parseDouble(from, length, false, numberScratch(thread)) : NaN;
   if (isNaN(seconds)) return fail(thread, MESSAGE_TIMEOUT, MESSAGE_TIMEOUT_LENGTH);
