@@ -14,7 +14,7 @@ import { costOfCall } from './call-cost.ts';
 import type { Client } from './client-state.ts';
 import type { ConnectionOutput } from './connection-output.ts';
 import type { CalledCommand } from './dispatch.ts';
-import { frameEnd } from './frame.ts';
+import { frameEnd, startOfLastFrame } from './frame.ts';
 import { LongValue } from './long-value.ts';
 import { ParkedCommand, type ParkedOwner } from './parked-command.ts';
 import type { RespConnection } from './resp-connection.ts';
@@ -122,14 +122,21 @@ export class CommandRunner {
       const changes = client.replyChanges;
       const limit = skipping ? this.#oneCommand(base, at, end) : end;
       stop = engine.execute(this.#handle, base, at, limit, 0, nowMs, monotonicMs);
-      const { consumed, outputEnd } = result;
+      const { outputEnd } = result;
+      let { consumed, commands: executed } = result;
+      if (stop === Stop.Call && engine.gathered.count > 0) {
+        // A command in JavaScript sees only committed writes, and no rollback undoes it. So it waits for the commit.
+        consumed = startOfLastFrame(engine.view(base, consumed), at);
+        executed--;
+        stop = Stop.OutputFull;
+      }
       const advanced = consumed !== at;
       const isSlice = stop === Stop.OutputFull && !advanced && outputEnd === 0;
       if (this.#isHolding && !isSlice) engine.undoSlices(this.#handle);
       this.#isHolding = isSlice;
       const bytes = costOfCall(stop, result, consumed - at);
       at = consumed;
-      commands += result.commands;
+      commands += executed;
       if (advanced) {
         this.#parked.reset();
         this.#waiting.reset();
@@ -139,7 +146,7 @@ export class CommandRunner {
       if (engine.gathered.count > 0) {
         const held = batches.hold(owner);
         client.recordWrites(engine.gathered);
-        output.holdReplies(held, this.arrivedMs);
+        output.holdReplies(held, this.arrivedMs, executed);
       }
       if (outputEnd > 0 && !silent) {
         output.emit(engine.output, outputEnd);
@@ -299,6 +306,14 @@ export class CommandRunner {
     if (client.quits) {
       this.#owner.finish();
     }
+  }
+
+  /** The commands of the last engine call get errors, because their writes were rolled back. */
+  abandonLastCall(): void {
+    this.failTransaction();
+    if (this.blocked !== 'sending') return;
+    this.#output.dropLongValue();
+    this.blocked = undefined;
   }
 
   /** The client has taken the long reply. */

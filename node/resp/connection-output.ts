@@ -111,8 +111,13 @@ export class ConnectionOutput implements Recipient, Subscriber {
 
   /** The last output ended inside of a reply (`isInReply`), or at its end. */
   endPart(isInReply: boolean): void {
-    // The rest of the reply can wait for a commit.
-    if (!isInReply && this.#uncommitted !== undefined) return;
+    const held = this.#uncommitted;
+    if (held !== undefined) {
+      // Only the commit sends this output.
+      held.hasPart ||= isInReply || this.#isInReply;
+      held.endsInReply = isInReply;
+      return;
+    }
     this.#isInReply = isInReply;
     this.#sendPushes();
   }
@@ -152,10 +157,11 @@ export class ConnectionOutput implements Recipient, Subscriber {
   }
 
   /** Sends the replies that have waited for their commit. */
-  emitHeld({ bytes, commands, refused }: HeldReplies): void {
+  emitHeld({ bytes, count, refused, endsInReply }: HeldReplies): void {
     // One error for each command, but none if the client has turned replies off.
-    const replies = refused && bytes.length > 0 ? Array(commands).fill(outOfMemory) : bytes;
+    const replies = refused && bytes.length > 0 ? Array(count).fill(outOfMemory) : bytes;
     for (const reply of replies) this.emit(reply, reply.length);
+    this.endPart(endsInReply);
     this.endReplies();
   }
 
@@ -169,10 +175,11 @@ export class ConnectionOutput implements Recipient, Subscriber {
     if (this.client.tracking !== undefined) void this.#context.tracking.sendTo(this);
   }
 
-  /** Holds back all further replies until `batches` more batches are resolved. */
-  holdReplies(batches: number, arrivedMs: number): void {
+  /** Holds back the replies to `count` commands until `batches` more batches are resolved. */
+  holdReplies(batches: number, arrivedMs: number, count = 1): void {
     this.#uncommitted ??= new HeldReplies(arrivedMs);
     this.#uncommitted.waitFor(batches);
+    this.#uncommitted.count += count;
   }
 
   /**

@@ -32,6 +32,15 @@ export function frameEnd(bytes: Uint8Array, start: number, end: number): number 
   return at;
 }
 
+/** Returns the offset of the last command. From `start` on, the bytes must be whole commands. */
+export function startOfLastFrame(bytes: Uint8Array, start: number): number {
+  for (let at = start; ; ) {
+    const next = frameEnd(bytes, at, bytes.length);
+    if (next < 0 || next === bytes.length) return at;
+    at = next;
+  }
+}
+
 /** Parses a `*3` or `$5` line. Returns its number and the offset of the next line. */
 function numberLine(
   bytes: Uint8Array,

@@ -12,8 +12,13 @@ function isOk(bytes: Uint8Array, length: number): boolean {
 export class HeldReplies {
   /** When the first of the commands arrived, monotonic milliseconds. */
   readonly arrivedMs: number;
-  /** Number of commands that these replies belong to. */
+  /** Number of commands whose duration ends with these replies. The first ones can have their replies already. */
   commands = 0;
+  /** Number of replies that are held. */
+  count = 0;
+  /** The bytes begin or end inside of a reply, so errors can't replace them. */
+  hasPart = false;
+  endsInReply = false;
   /** The connection closes after these replies. */
   last = false;
   readonly bytes: Buffer[] = [];
@@ -26,9 +31,9 @@ export class HeldReplies {
     this.arrivedMs = arrivedMs;
   }
 
-  /** The outcome of at least one batch is unknown, or only some batches were committed. */
+  /** The outcome of at least one batch is unknown, only some were committed, or errors can't replace the replies. */
   get lost(): boolean {
-    return this.#lost || (this.#refused > 0 && this.#committed > 0);
+    return this.#lost || (this.#refused > 0 && (this.#committed > 0 || this.hasPart));
   }
 
   /** No write was kept, because a replica has no memory for them. */

@@ -399,16 +399,12 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   #sendCommitted(held: HeldReplies): void {
     const { commands, arrivedMs, lost, refused, last } = held;
     this.#context.engine.settleConnection(this.#handle, !lost && !refused);
+    if (lost || refused) this.#runner.abandonLastCall();
     if (lost) {
       this.fail('UNKNOWN the shard lost its leader: whether the last writes are kept is not known');
       return;
     }
     this.#output.emitHeld(held);
-    if (refused && this.#runner.blocked === 'sending') {
-      // Its command already has an error.
-      this.#output.dropLongValue();
-      this.#runner.blocked = undefined;
-    }
     this.#runner.observe(arrivedMs, commands);
     if (last) {
       this.finish();
@@ -432,6 +428,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** Continues a long reply. Called when the runner has begun one, and when the client reads. */
   sendLongValue(): void {
     if (this.#closed || this.#runner.blocked !== 'sending') return;
+    // The beginning of the reply still waits for its commit.
+    if (this.#output.uncommitted !== undefined) return;
     if (this.#output.sendLongValue()) {
       this.#runner.finishSending();
       this.advance();
