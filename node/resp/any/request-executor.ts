@@ -376,8 +376,8 @@ class Execution implements Parked, Holder {
     const finish = (): void => {
       this.#replies.push(reply.bytes());
       if (isForNode) return;
-      this.#locateShard();
-      if (this.#isDivided || epochOf(engine, shard) !== epoch) this.#failure = 'not-executed';
+      const hasSplit = this.#locateShard() !== shard || this.#isDivided;
+      if (hasSplit || epochOf(engine, shard) !== epoch) this.#failure = 'not-executed';
     };
     const done = dispatch(new ShardCaller({ protocol, shard, database }), engine.result, reply);
     if (done === undefined) {

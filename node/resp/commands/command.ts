@@ -65,10 +65,10 @@ export function allCoveredShards({ connection, services }: Call): readonly numbe
 /** Returns the shards of the client's database that a command without keys covers. */
 export function coveredShards(call: Call): readonly number[] {
   const { database } = call.connection.client;
-  const shards = allCoveredShards(call);
-  if (database === 0) return shards;
-  const shard = call.services.engine.shardOfSlot(slotOfDatabase(database));
-  return shards.filter((one) => one === shard);
+  // A database that has moved to another node must cause an error, and not look empty.
+  return database === 0
+    ? allCoveredShards(call)
+    : [call.services.engine.shardOfSlot(slotOfDatabase(database))];
 }
 
 /** Counts the keys of each database in the shards that a command covers. */

@@ -79,6 +79,7 @@ async function listShard(
       if (!(await patience.wait())) return undefined;
       continue;
     }
+    patience.renew();
     for (const { key } of await matchingEntries(part.entries, match, { time, isGone })) {
       found.bulk(key);
       count++;

@@ -75,6 +75,7 @@ async function findKey(
       if (!(await patience.wait())) return 'busy';
       continue;
     }
+    patience.renew();
     const { entries } = part;
     if (entries.length > 0) return entries[Math.floor(Math.random() * entries.length)]?.key;
     cursor = part.cursor;

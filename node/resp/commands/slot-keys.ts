@@ -2,6 +2,7 @@ import { slotInDatabase } from '../../engine/database-functions.ts';
 import { cellOfCursor, cellOfSlot, cursorOfCell } from '../../engine/scan-cursor.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { Services } from '../resp-context.ts';
+import { ShardPatience } from './shard-patience.ts';
 
 /**
  * Calls `take` with each key of a slot and a database until it returns false. The engine keeps the keys of 16
@@ -10,12 +11,13 @@ import type { Services } from '../resp-context.ts';
  * the shard was busy for too long.
  */
 export async function keysInSlot(
-  { engine, clock, settings, time }: Services,
+  services: Services,
   { slot, database }: { readonly slot: number; readonly database: number },
   take: (key: Uint8Array) => boolean,
 ): Promise<boolean> {
+  const { engine, clock, time } = services;
   const shard = engine.shardOfSlot(slot);
-  const deadlineMs = clock.monotonicMs() + settings().promiseMilliseconds;
+  const patience = new ShardPatience(services, shard);
   const options = {
     keysMax: serverLimits.countKeysSlice,
     bytesMax: serverLimits.scanBytesMax,
@@ -31,11 +33,9 @@ export async function keysInSlot(
       return true;
     }
     if (part.status === 'park') {
-      if (clock.monotonicMs() >= deadlineMs) {
-        return false;
-      }
-      await engine.waitForShard(shard, Math.ceil(deadlineMs - clock.monotonicMs()));
+      if (!(await patience.wait())) return false;
     } else {
+      patience.renew();
       for (const { key } of part.entries) {
         if (slotInDatabase(key, database) === slot && !take(key)) {
           return true;

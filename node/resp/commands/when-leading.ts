@@ -2,9 +2,8 @@
  * The rule for reads, for commands that cover all keys. They use the statistics and the list of led
  * shards, for which the engine doesn't ask its gate.
  */
-import { slotOfDatabase } from '../../engine/database-functions.ts';
 import type { Services } from '../resp-context.ts';
-import { allCoveredShards, type ServerCommand } from './command.ts';
+import { coveredShards, type ServerCommand } from './command.ts';
 import { busyShard, ShardPatience } from './shard-patience.ts';
 
 /** Makes a command wait until no other node can have acknowledged writes to the shards that it covers. */
@@ -15,9 +14,7 @@ export function whenLeading(command: ServerCommand): ServerCommand {
       const { connection, services, reply } = call;
       const { engine } = services;
       const { database } = connection.client;
-      const shards =
-        database === 0 ? allCoveredShards(call) : [engine.shardOfSlot(slotOfDatabase(database))];
-      for (const shard of shards) {
+      for (const shard of coveredShards(call)) {
         const patience = new ShardPatience(services, shard);
         while (!hasPromises(services, shard)) {
           const hasMoved = engine.serving(shard).role === 'elsewhere';
