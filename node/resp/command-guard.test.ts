@@ -388,7 +388,6 @@ describe('the guard of commands', () => {
   it('refuses frames that the engine would read differently', () =>
     withClient(
       async (client, { port }) => {
-        // The engine ignores this bit of a letter.
         await client.expect(['AUTH', 'app', 'app-secret'], '+OK\r\n');
         client.command('SORT\x7fRO', 'other');
         expect(await client.line()).to.match(/^-ERR unknown command 'SORT/);

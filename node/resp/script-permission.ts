@@ -27,7 +27,6 @@ export function scriptPermission(
 function findProblem(patterns: KeyPatterns, words: readonly string[]): string | undefined {
   const full = words.map((text) => Buffer.from(text, 'latin1'));
   const row = commands[commandNumber(word(full[0]))];
-  // The engine accepts more forms of a name, such as `SORT\x7fRO`.
   if (row === undefined) return 'ERR Unknown Redis command called from script';
   // The engine reports the error.
   if (!fits(row.arity, full.length)) return undefined;

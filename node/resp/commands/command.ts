@@ -125,7 +125,8 @@ export function shownText(argument: Uint8Array | undefined, bytesMax = 512): str
  * known word.
  */
 export function word(argument: Uint8Array | undefined): string {
-  return startOf(argument, 128).toUpperCase();
+  // The rules of Unicode would turn `ß` into `SS`.
+  return startOf(argument, 128).replace(/[a-z]+/g, (letters) => letters.toUpperCase());
 }
 
 /**

@@ -42,7 +42,9 @@ export function argumentLength(thread: Thread, index: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function lettersOf(from: usize, length: u32): u64 {
-  const letters = load<u64>(from) & UPPER;
+  const bytes = load<u64>(from);
+  // A byte whose five low bits are set keeps its sixth one. Otherwise 0x7f would become `_`.
+  const letters = bytes & (UPPER | ((bytes & 0x1f1f1f1f1f1f1f1f) + 0x0101010101010101));
   return length >= 8 ? letters : letters & (((<u64>1) << (<u64>length << 3)) - 1);
 }
 
