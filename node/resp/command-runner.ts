@@ -12,9 +12,11 @@ import { readInline } from './any/inline-command.ts';
 import { BlockedCommand } from './blocked-command.ts';
 import { costOfCall } from './call-cost.ts';
 import type { Client } from './client-state.ts';
+import { word } from './commands/command.ts';
 import type { ConnectionOutput } from './connection-output.ts';
 import type { CalledCommand } from './dispatch.ts';
 import { frameEnd, startOfLastFrame } from './frame.ts';
+import { watchSearch } from './long-searches.ts';
 import { LongValue } from './long-value.ts';
 import { ParkedCommand, type ParkedOwner } from './parked-command.ts';
 import type { RespConnection } from './resp-connection.ts';
@@ -275,6 +277,7 @@ export class CommandRunner {
   #call(called: CalledCommand, silent: boolean): boolean {
     const { user, isListening } = this.#client;
     const reply = new Reply(this.#client.protocol);
+    const name = word(called.arguments[0]);
     const done = this.#context.dispatch(this.#owner, called, reply);
     if (done === undefined) {
       this.#answer(reply, silent);
@@ -282,6 +285,7 @@ export class CommandRunner {
       return this.#client.user === user && this.#client.isListening === isListening;
     }
     this.blocked = 'waiting';
+    watchSearch(this.#owner, name, done);
     void done.then(() => {
       this.blocked = undefined;
       if (!this.#owner.isClosed) {

@@ -471,6 +471,7 @@ export class RespServer {
     this.#unsent.cutOffLate(nowMs - this.#times.slowConsumerMs);
     statistics.set('unsentBytes', this.#unsent.bytes);
     this.#senders.check();
+    this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();
     if (this.#patienceUntilMs !== Number.POSITIVE_INFINITY) {

@@ -251,6 +251,8 @@ export const serverLimits = {
    * overwrite a newer write of a client with a short time-out. Shorter: a hand-over fails the commands of `nc`.
    */
   abandonedWriteMs: 100,
+  /** After this time, a search ends if its client has closed its side. Shorter: `nc` loses more replies. Longer: other `KEYS` wait. */
+  abandonedSearchMs: 3_000,
   /** Requests that are sent again at the same time: about 1 ms of work. */
   forwardRetriesMax: 500,
   /**

@@ -10,8 +10,9 @@ import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
-import { fits } from '../commands/command.ts';
+import { fits, word } from '../commands/command.ts';
 import { frameEnd } from '../frame.ts';
+import { watchSearch } from '../long-searches.ts';
 import { AnyTransaction } from './any-transaction.ts';
 import { BlockingRequest, nulls, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
@@ -361,7 +362,9 @@ export class AnyRunner extends CommandRunner {
       isGone: () => owner.isClosed,
       hasLeft: () => client.hasLeft,
     };
-    void command(call).then((replies) => this.#deliverOwn(replies, running));
+    const done = command(call);
+    watchSearch(owner, word(words[0]), done);
+    void done.then((replies) => this.#deliverOwn(replies, running));
   }
 
   /** For a command in the reader with more keys than the engine accepts. Returns false unless it can run in steps. */

@@ -91,7 +91,7 @@ export async function runHere(call: ClusterCall, command: ServerCommand): Promis
   const reply = new Reply(protocol);
   await command.run({
     ...{ arguments: words, services, reply },
-    connection: new ShardCaller({ protocol, shard: 0, database: 0 }),
+    connection: new ShardCaller({ protocol, shard: 0, database: 0, isGone: call.isGone }),
   });
   return reply;
 }

@@ -379,7 +379,9 @@ class Execution implements Parked, Holder {
       const hasSplit = this.#locateShard() !== shard || this.#isDivided;
       if (hasSplit || epochOf(engine, shard) !== epoch) this.#failure = 'not-executed';
     };
-    const done = dispatch(new ShardCaller({ protocol, shard, database }), engine.result, reply);
+    const isGone = (): boolean => this.#options.requester.isGone;
+    const caller = new ShardCaller({ protocol, shard, database, isGone });
+    const done = dispatch(caller, engine.result, reply);
     if (done === undefined) {
       finish();
       return true;

@@ -117,6 +117,8 @@ export class RequestRouter implements Forwarding {
   readonly #sessions: Sessions;
   /** Requests that other nodes execute, by their numbers. */
   readonly #sent = new Map<RequestConnection, Map<number, RoutedRequest>>();
+  /** Unfinished reads of other nodes, by their numbers, and whether they are cancelled. */
+  readonly #reads = new WeakMap<RequestConnection, Map<number, boolean>>();
   /** Requests that have no leader at the moment. */
   readonly #waiting: RoutedRequest[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -391,19 +393,40 @@ export class RequestRouter implements Forwarding {
     request.onReplies(replies, isFinal);
   }
 
+  /** Lets other nodes stop reads whose clients have gone: it repeats their numbers without commands. */
+  cancelAbandonedReads(): void {
+    for (const [connection, sent] of this.#sent) {
+      if (connection.unsentBytes > serverLimits.forwardUnsentBytesMax) continue;
+      for (const [number, { request, shard, protocol, database }] of sent) {
+        if (request.writes || !request.isGone) continue;
+        const empty = { firstSlot: 0, lastSlot: 0, commands: nothing, id: undefined };
+        connection.forward(number, { ...empty, shard, protocol, database });
+        this.#options.network?.requestFlush(connection);
+      }
+    }
+  }
+
   // Messages of other nodes.
 
   onRequest(from: RequestConnection, number: number, request: ForwardedRequest): void {
     const { executor, network } = this.#options;
+    const reads = this.#reads.get(from) ?? new Map<number, boolean>();
+    if (reads.has(number)) {
+      reads.set(number, true);
+      return;
+    }
     if (from.unsentBytes > serverLimits.forwardUnsentBytesMax) {
       from.answerRequest(number, { outcome: 'not-executed', replies: nothing });
       return;
     }
+    let isAnswered = false;
     executor.execute(request, {
       get isGone() {
-        return from.closed;
+        return from.closed || reads.get(number) === true;
       },
       onAnswer: (outcome, replies) => {
+        isAnswered = true;
+        reads.delete(number);
         if (from.closed) return;
         from.answerRequest(number, { outcome, replies });
         network?.requestFlush(from);
@@ -413,6 +436,7 @@ export class RequestRouter implements Forwarding {
         from.flush();
       },
     });
+    if (!isAnswered && request.id === undefined) this.#reads.set(from, reads.set(number, false));
   }
 
   onAnswer(from: RequestConnection, number: number, { outcome, replies }: ForwardedAnswer): void {

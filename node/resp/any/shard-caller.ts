@@ -7,6 +7,7 @@ export interface ShardCallerOptions {
   readonly protocol: 2 | 3;
   readonly shard: number;
   readonly database: number;
+  readonly isGone?: () => boolean;
 }
 
 /** The node of the client has checked its rights. */
@@ -18,11 +19,17 @@ export class ShardCaller implements Caller {
   readonly unsentBytes = 0;
   readonly subscriber = undefined;
   readonly onlyShard: number;
+  readonly #isGone: () => boolean;
 
-  constructor({ protocol, shard, database }: ShardCallerOptions) {
+  constructor({ protocol, shard, database, isGone = () => false }: ShardCallerOptions) {
     this.client.protocol = protocol;
     this.client.database = database;
     this.onlyShard = shard;
+    this.#isGone = isGone;
+  }
+
+  get isClosed(): boolean {
+    return this.#isGone();
   }
 
   /** The client's own connection has its state. */

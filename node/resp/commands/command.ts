@@ -14,6 +14,8 @@ import type { Reply } from '../resp-reply.ts';
 /** The connection that a command came from. */
 export interface Caller {
   readonly client: Client;
+  /** Nobody can receive the reply any more. */
+  readonly isClosed: boolean;
   readonly heldBytes: number;
   readonly unsentBytes: number;
   /** The only shard that the command covers. Undefined: all shards that this node leads. */

@@ -39,6 +39,7 @@ async function listShards(
   const found = new Reply(call.connection.client.protocol);
   let count = 0;
   for (const shard of coveredShards(call)) {
+    if (call.connection.isClosed) break;
     const added = await listShard(call, { shard, match, found });
     if (added === undefined) return busyShard;
     count += added;
@@ -61,7 +62,7 @@ async function listShard(
   { shard, match, found }: Listing,
 ): Promise<number | undefined> {
   const { engine, clock, time } = services;
-  const isGone = () => connection.client.closedSignal.aborted;
+  const isGone = () => connection.isClosed;
   const patience = new ShardPatience(services, shard);
   const options = {
     keysMax: serverLimits.scanKeysSlice,

@@ -21,7 +21,7 @@ async function list(call: Call, kind: SubscriptionKind): Promise<void> {
     return;
   }
   const { time } = services;
-  const patience = { time, isGone: () => connection.client.closedSignal.aborted };
+  const patience = { time, isGone: () => connection.isClosed };
   const glob = given[2] === undefined ? undefined : new Glob(given[2]);
   const found: Buffer[] = [];
   for (const name of services.pubsub.interest.names(kind)) {

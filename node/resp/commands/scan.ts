@@ -56,7 +56,7 @@ export const scan: ServerCommand = {
     if ('error' in options) {
       return reply.error(options.error);
     }
-    const isGone = () => connection.client.closedSignal.aborted;
+    const isGone = () => connection.isClosed;
     const { engine } = services;
     const { database } = connection.client;
     const found = await coverSplits(call, () => {

@@ -1,0 +1,21 @@
+/**
+ * A search with an expensive pattern can take hours, so it must end with its client. But a client that has gone looks
+ * like one that has only closed its side and still reads. So short searches always get their reply.
+ */
+import { serverLimits } from '../runtime/limits.ts';
+import type { RespConnection } from './resp-connection.ts';
+
+const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB']);
+
+/** Treats a long search like a command that waits, whose connection can close at once. `name`: upper case. */
+export function watchSearch(owner: RespConnection, name: string, done: Promise<unknown>): void {
+  if (!searches.has(name)) return;
+  const timer = setTimeout(() => {
+    owner.client.isDelayed = true;
+    if (!owner.isClosed) owner.advance();
+  }, serverLimits.abandonedSearchMs).unref();
+  void done.then(() => {
+    clearTimeout(timer);
+    owner.client.isDelayed = false;
+  });
+}
