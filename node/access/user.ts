@@ -8,6 +8,9 @@ const wholeDatabase: ReadonlySet<string> = new Set(['FLUSHALL', 'FLUSHDB', 'MONI
 /** Commands that concern other databases than the selected one. */
 const allDatabases: ReadonlySet<string> = new Set(['FLUSHALL', 'MONITOR', 'MOVE']);
 
+/** Counts the changes of the rights of all users. */
+let revisions = 0;
+
 export class User {
   readonly name: string;
   #access: AccessLevel = 'ReadOnly';
@@ -18,6 +21,7 @@ export class User {
   #isLoggedIn = false;
   #isUnlimited = false;
   #fingerprint = '';
+  #revision = 0;
 
   constructor(name: string) {
     this.name = name;
@@ -51,9 +55,9 @@ export class User {
     return this.#database;
   }
 
-  /** Changes if the rights change. */
-  get fingerprint(): string {
-    return this.#fingerprint;
+  /** Changes if the rights change. It never repeats, even if earlier rights return. */
+  get revision(): number {
+    return this.#revision;
   }
 
   /** Undefined: the user can do nothing. */
@@ -66,7 +70,9 @@ export class User {
     this.#hasAllKeys = keys.includes('*');
     this.#isLoggedIn = rights !== undefined;
     this.#isUnlimited = this.isAdmin && this.#hasAllKeys && this.#database === undefined;
-    this.#fingerprint = JSON.stringify([this.#isLoggedIn, access, keys, this.#database]);
+    const fingerprint = JSON.stringify([this.#isLoggedIn, access, keys, this.#database]);
+    if (fingerprint !== this.#fingerprint) this.#revision = ++revisions;
+    this.#fingerprint = fingerprint;
   }
 
   /** `subcommand`: the second word in upper case, for commands that have subcommands. */

@@ -268,6 +268,17 @@ describe('users', () => {
         return { client, admin, change, [Symbol.asyncDispose]: () => stack.disposeAsync() };
       }
 
+      it('lose a transaction from the time in which they had all rights', async () => {
+        await using served = await serveWriter();
+        const { client, change } = served;
+        change([{ ...writer, access: 'ReadOnly' }]);
+        await client.expect(['MULTI'], '+OK\r\n');
+        change([{ ...writer, access: 'Admin' }]);
+        await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
+        change([{ ...writer, access: 'ReadOnly' }]);
+        await client.expect(['EXEC'], '-EXECABORT');
+      });
+
       for (const [name, others, error] of changes) {
         it(`stop waiting for elements: ${name}`, async () => {
           await using served = await serveWriter();

@@ -45,8 +45,8 @@ export class CommandGuard {
   readonly #scripts: Pick<ScriptRunner, 'permission'>;
   /** Only while somebody uses MONITOR. */
   #shown: ShownCommands | undefined;
-  /** The fingerprint of the rights with which the last command was checked. */
-  #checkedRights = '';
+  /** The revision of the rights with which the last command was checked. */
+  #checkedRights = 0;
 
   constructor(options: RunnerOptions, runner: CommandRunner) {
     this.#options = options;
@@ -167,9 +167,9 @@ export class CommandGuard {
 
   /** Queued commands aren't checked again, so they must not run with changed rights. */
   #failOutdatedTransaction(): void {
-    const { fingerprint, isUnlimited } = this.#client.user;
-    if (fingerprint !== this.#checkedRights && !isUnlimited) this.#runner.failTransaction();
-    this.#checkedRights = fingerprint;
+    const { revision, isUnlimited } = this.#client.user;
+    if (revision !== this.#checkedRights && !isUnlimited) this.#runner.failTransaction();
+    this.#checkedRights = revision;
   }
 
   /** Returns the end of the commands that the client may run in one step, up to the next login. */
