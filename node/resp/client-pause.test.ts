@@ -1,9 +1,11 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { systemClock } from '../runtime/clock.ts';
 import { expectReplies, readReply, runCommand } from '../server/testing/expect-replies.ts';
 import { RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
+import { ClientPause } from './client-pause.ts';
 
 const hour = '3600000';
 
@@ -16,6 +18,14 @@ describe('CLIENT PAUSE', () => {
       ['CLIENT PAUSE 1 FOO', '-ERR CLIENT PAUSE mode must be WRITE or ALL\r\n'],
       ['CLIENT UNPAUSE', '+OK\r\n'],
     ]));
+
+  it('releases a connection that closes while it waits', () => {
+    const pause = new ClientPause(systemClock());
+    const closed = new AbortController();
+    pause.wait(() => expect.fail('the pause has kept the connection'), closed.signal);
+    closed.abort();
+    pause.end();
+  });
 
   it('lets writes wait until UNPAUSE, on both ports and all threads', async () => {
     await using direct = await serveResp({ threads: 2 });

@@ -59,8 +59,14 @@ export class ClientPause {
     return row !== undefined && (canWrite(row) || alsoWrites.has(row.name));
   }
 
-  /** Calls `resume` once, at the end of the pause. */
-  wait(resume: () => void): void {
-    this.#waiting.add(resume);
+  /** Calls `resume` once, at the end of the pause, unless the connection closes before. */
+  wait(resume: () => void, closed: AbortSignal): void {
+    const forget = (): void => void this.#waiting.delete(onEnd);
+    const onEnd = (): void => {
+      closed.removeEventListener('abort', forget);
+      resume();
+    };
+    closed.addEventListener('abort', forget);
+    this.#waiting.add(onEnd);
   }
 }

@@ -214,7 +214,7 @@ export class CommandGuard {
       client.isDelayed = false;
       runner.blocked = undefined;
       if (!owner.isClosed) owner.advance();
-    });
+    }, client.closedSignal);
     return true;
   }
 
