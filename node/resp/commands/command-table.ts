@@ -1,5 +1,6 @@
 import { Glob } from '../../engine/glob.ts';
 import { commandNumber, commands } from '../../engine/redis-commands.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import { acl } from './acl.ts';
 import { client } from './client.ts';
 import { cluster } from './cluster.ts';
@@ -55,7 +56,8 @@ const docs: Subcommand = {
   run: ({ arguments: given, reply }) => {
     const entries =
       given.length === 2 ? table() : given.slice(2).flatMap((name) => entryOf(name) ?? []);
-    writeDocs(reply, entries);
+    // A repeated name would multiply the work.
+    writeDocs(reply, [...new Set(entries)]);
   },
 };
 
@@ -81,6 +83,11 @@ const list: Subcommand = {
         return answer(entries.filter((entry) => entry.categories.includes(category)));
       }
       case 'PATTERN': {
+        if ((given[4]?.length ?? 0) > serverLimits.patternBytesMax) {
+          return reply.error(
+            `ERR a pattern may have at most ${serverLimits.patternBytesMax} bytes`,
+          );
+        }
         const glob = new Glob(given[4] ?? new Uint8Array(0), { ignoreCase: true });
         return answer(entries.filter(({ name }) => glob.matches(Buffer.from(name))));
       }

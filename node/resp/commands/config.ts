@@ -53,6 +53,9 @@ const get: Subcommand = {
     /** The matching parameters: their names, and how the reply spells them. */
     const found = new Map<string, string>();
     for (const pattern of given.slice(2)) {
+      if (pattern.length > serverLimits.patternBytesMax) {
+        return reply.error(`ERR a pattern may have at most ${serverLimits.patternBytesMax} bytes`);
+      }
       if (!/[*?[]/.test(pattern.toString('latin1'))) {
         const asked = shownText(pattern);
         const name = asked.toLowerCase();

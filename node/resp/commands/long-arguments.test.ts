@@ -38,6 +38,22 @@ describe('long arguments of commands in JavaScript', () => {
     expect(Number((await client.line()).slice(1))).to.be.below(512);
   });
 
+  it('are refused as patterns', async () => {
+    await using served = await serveResp();
+    await using client = await RawClient.connect(served.port);
+    for (const beginning of ['CONFIG GET', 'COMMAND LIST FILTERBY PATTERN']) {
+      client.command(...beginning.split(' '), '[a]'.repeat(40_000));
+      expect(await client.line()).to.equal('-ERR a pattern may have at most 16384 bytes');
+    }
+  });
+
+  it("don't multiply the work of COMMAND DOCS", async () => {
+    await using served = await serveResp();
+    await using client = await RawClient.connect(served.port);
+    client.command('COMMAND', 'DOCS', ...Array(1000).fill('client'));
+    expect(await client.line()).to.equal('*2');
+  });
+
   it('are refused if there are too many', async () => {
     await using served = await serveResp();
     await using client = await RawClient.connect(served.port);
