@@ -197,4 +197,15 @@ describe('hibernation', () => {
     expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(0);
     expect(world.reasonOf('Restored')).to.equal('RestoreComplete');
   });
+
+  it('follows a change of whenDeleted, so that a deletion keeps the volumes', async () => {
+    world.create({ persistence: { ...persistence, whenDeleted: 'Delete' } });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    world.editSpec({ persistence });
+    await world.settle();
+    world.api.objects.delete(resourceTypes.RDbCluster, world.cluster as never);
+    expect(world.list(resourceTypes.PersistentVolumeClaim)).to.have.length(3);
+  });
 });

@@ -15,6 +15,7 @@ import { isHibernating } from '../plan/judge-hibernation.ts';
 import type { Context } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
+import { updateStoppedVolumes } from './manage-volumes.ts';
 
 /** Returns false if the cluster should not stop, or not yet. */
 export async function hibernate(context: Context, view: View): Promise<boolean> {
@@ -22,6 +23,7 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   const { cluster, observed, findings, tools } = context;
   // The volumes are unreadable without its hash seed, and no running node could restore that.
   await ensurePeerSecret(context);
+  await updateStoppedVolumes(context);
   const ordinals = observed.nodes.map(({ ordinal }) => ordinal);
   const shards = Math.min(observed.shardCount + 1, shardsMax);
   const role = buildRole(cluster, { ordinals, shards, isReadOnly: true });

@@ -13,7 +13,7 @@ import { asCluster, type RDbCluster } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import type { Persistence } from '../resolve-spec.ts';
 import { ownerReference } from '../specs/owned-object.ts';
-import { isForeignClaim, nodeOfClaim } from '../specs/volumes.ts';
+import { isForeignClaim, keptClaims, nodeOfClaim } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
 import { isNamed } from './release-nodes.ts';
 
@@ -27,6 +27,15 @@ export async function manageVolumes(context: Context): Promise<void> {
     else if (resolved.persistence !== undefined) {
       await updateClaim(context, claim, resolved.persistence);
     }
+  }
+}
+
+/** Applies `size` and `whenDeleted` to the volumes of a stopped cluster, and deletes none. */
+export async function updateStoppedVolumes(context: Context): Promise<void> {
+  const { observed, cluster, resolved } = context;
+  if (resolved.persistence === undefined) return;
+  for (const claim of keptClaims(observed.claims)) {
+    if (!isForeignClaim(cluster, claim)) await updateClaim(context, claim, resolved.persistence);
   }
 }
 
