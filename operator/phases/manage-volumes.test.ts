@@ -302,4 +302,16 @@ describe('the volumes of a cluster', () => {
       );
     });
   }
+
+  it('need another StatefulSet if their class is removed from the spec', async () => {
+    world.create({ persistence: { ...persistence, volumeClaim: { storageClassName: 'fsat' } } });
+    await world.settle();
+    const { uid } = world.get(resourceTypes.StatefulSet, 'demo').metadata;
+    world.editSpec({ persistence });
+    await world.settle();
+    // A real API server refuses every update that changes the claims.
+    const set = world.get(resourceTypes.StatefulSet, 'demo');
+    expect(set.metadata.uid).not.to.equal(uid);
+    expect(JSON.stringify(set)).not.to.contain('fsat');
+  });
 });

@@ -64,8 +64,13 @@ export function buildClaimTemplates(
 /** True if both StatefulSets create the same claims. */
 export function hasSameClaims(actual: KubernetesObject, wanted: KubernetesObject): boolean {
   const [before, after] = [claimTemplatesOf(actual), claimTemplatesOf(wanted)];
-  return containsJson(before, after) && before.length === after.length;
+  // `containsJson` ignores a field that is no longer wanted.
+  const hasSameClass = before.every((claim, index) => classOf(claim) === classOf(after[index]));
+  return containsJson(before, after) && hasSameClass;
 }
+
+const classOf = (claim: Json | undefined): string | undefined =>
+  (claim as V1PersistentVolumeClaim | undefined)?.spec?.storageClassName;
 
 /** True if the StatefulSet creates a claim for each pod. */
 export const makesClaims = (statefulSet: KubernetesObject | undefined): boolean =>
