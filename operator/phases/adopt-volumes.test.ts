@@ -116,4 +116,19 @@ describe('the volumes of a deleted cluster', () => {
     await expectNothingBegun();
     expect(advice()).to.contain('Secret demo-volumes does not describe these volumes');
   });
+
+  it('serve a new cluster that begins in hibernation', async () => {
+    await start();
+    annotate(await recreate({ hibernate: true }));
+    // The kubelets report the ends.
+    world.api.objects.onChange(({ resource, before, after }) => {
+      if (resource !== Pod || after !== undefined) return;
+      world.tools.history.recordEndedPod(before?.metadata.uid ?? '');
+    });
+    await world.settle();
+    expect(world.reasonOf('Ready')).to.equal('Hibernating');
+    world.editSpec({ hibernate: false });
+    await world.settle();
+    expectContinued(3);
+  });
 });

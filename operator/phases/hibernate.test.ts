@@ -208,4 +208,23 @@ describe('hibernation', () => {
     world.api.objects.delete(resourceTypes.RDbCluster, world.cluster as never);
     expect(world.list(resourceTypes.PersistentVolumeClaim)).to.have.length(3);
   });
+
+  it('stops pods whose StatefulSet was just being replaced', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.editSpec({ persistence: { ...persistence, volumeClaim: { size: '8Gi' } } });
+    await world.reconcile();
+    expect(world.find(resourceTypes.StatefulSet, 'demo')).to.equal(undefined);
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    expect(pods()).to.have.length(0);
+  });
+
+  it('does not let clients into a new cluster before its restore', async () => {
+    world.create({ persistence, hibernate: true, restoreFrom: { from: { claimName: 'backups' } } });
+    await world.settle();
+    world.editSpec({ hibernate: false });
+    await world.settle();
+    expect(world.reasonOf('Ready')).to.equal('AwaitingRestore');
+  });
 });

@@ -1,9 +1,12 @@
 /** Judges the conditions of a cluster that is stopped by `spec.hibernate`. */
 import { type NewCondition, newCondition } from '../condition-format.ts';
 import { isRunning } from '../jobs/job-state.ts';
+import { annotations } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
-import { usesVolume } from '../specs/volumes.ts';
+import { isForeignClaim, keptClaims, usesVolume } from '../specs/volumes.ts';
+import { isNewCluster } from './current-assignments.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
+import { isTerminating } from './pod-health.ts';
 
 /**
  * True if the pods should stop, or have stopped. Pods without a volume would lose their data, so the
@@ -13,10 +16,26 @@ import { hasDeletedClaim } from './deleted-claims.ts';
 export function isHibernating(context: Context): boolean {
   const { cluster, observed, resolved, findings } = context;
   if (cluster.spec.hibernate !== true || resolved.persistence === undefined) return false;
+  if (hasPodsWithoutSet(context) || awaitsFirstData(context)) return false;
   const isStopped = observed.statefulSet?.spec?.['replicas'] === 0;
   if (!isStopped && isRunning(findings.restoreJob)) return false;
   if (!isStopped && observed.nodes.some((node) => hasDeletedClaim(observed, node))) return false;
   return observed.nodes.every(({ pod }) => pod === undefined || usesVolume(pod.spec));
+}
+
+/** Only a StatefulSet can stop pods. */
+function hasPodsWithoutSet({ observed: { statefulSet, nodes } }: Context): boolean {
+  return statefulSet === undefined && nodes.some(({ pod }) => pod && !isTerminating(pod));
+}
+
+/** Only a new cluster adopts volumes or closes its Services for a restore. After a hibernation, it is not new. */
+function awaitsFirstData({ cluster, observed }: Context): boolean {
+  return (
+    isNewCluster(cluster) &&
+    (cluster.spec.restoreFrom !== undefined ||
+      cluster.metadata.annotations?.[annotations.adoptVolumes] !== undefined ||
+      keptClaims(observed.claims).some((claim) => isForeignClaim(cluster, claim)))
+  );
 }
 
 export function judgeHibernation({ observed }: Context): NewCondition[] {
