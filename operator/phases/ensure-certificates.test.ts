@@ -164,4 +164,17 @@ describe('the managed certificates of a cluster', () => {
     expect(secret('demo-server-tls').data).to.deep.equal(data);
     expect(world.reasonOf('Degraded')).to.equal('ForeignObject');
   });
+
+  it('stay if the API server refuses one read of the authority', async () => {
+    const before = secret('demo-ca');
+    let reads = 0;
+    world.api.setFault(({ verb, resource, name }) =>
+      verb === 'get' && resource.kind === 'Secret' && name === 'demo-ca' && ++reads === 1
+        ? { code: 403 }
+        : undefined,
+    );
+    await world.reconcile();
+    expect(secret('demo-ca')).to.deep.equal(before);
+    expect(world.reasonOf('Degraded')).to.equal('Forbidden');
+  });
 });

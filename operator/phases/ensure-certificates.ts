@@ -48,20 +48,23 @@ export async function ensureCertificates(context: Context, view: View): Promise<
   await reportChanges(context, known, certificates);
 }
 
-/** Returns undefined if one of them has another owner. The operator may not watch Secrets. */
+/** Returns undefined if one of them is unreadable or foreign. The operator may not watch Secrets. */
 async function readSecrets(context: Context): Promise<Secrets | undefined> {
   const { cluster, tools } = context;
   const { namespace } = cluster.metadata;
   const { authoritySecret, serverSecret, clientSecret } = objectNames(cluster.metadata.name);
   const read = (name: string) =>
-    tryWrite(context, { kind: 'Secret', metadata: { name } }, () =>
-      tools.api.get(resourceTypes.Secret, { namespace, name }),
-    );
-  const [authority, server, client] = await Promise.all([
+    tryWrite(context, { kind: 'Secret', metadata: { name } }, async () => ({
+      secret: await tools.api.get(resourceTypes.Secret, { namespace, name }),
+    }));
+  const answers = await Promise.all([
     read(authoritySecret),
     read(serverSecret),
     read(clientSecret),
   ]);
+  // A Secret that the operator can't read is not missing.
+  if (answers.includes(undefined)) return undefined;
+  const [authority, server, client] = answers.map((answer) => answer?.secret);
   const areOurs = [authority, server, client].map(
     (secret) => secret === undefined || checkOwnership(context, resourceTypes.Secret, secret),
   );
