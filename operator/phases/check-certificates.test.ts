@@ -90,4 +90,35 @@ describe('TLS certificates of a cluster', () => {
     expect(mounted()).to.equal('demo-tls');
     expect(world.reasonOf('ConfigurationValid')).to.equal('CertificateInvalid');
   });
+
+  it('keep all pods while their Secret is missing, because no new pod could start', async () => {
+    putSecret(authority.issue('demo'));
+    world.create({ tls, replicationFactor: 3 });
+    await world.settle();
+    world.api.objects.delete(
+      resourceTypes.Secret,
+      world.get(resourceTypes.Secret, 'demo-tls') as never,
+    );
+    world.editSpec({ threads: 2 });
+    await world.settle();
+    expect(world.eventReasons()).not.to.include('ReplacingNode');
+    expect(world.condition('Progressing')?.message).to.include('the TLS certificate is valid');
+    putSecret(authority.issue('demo'));
+    await world.settle();
+    expect(world.eventReasons()).to.include('ReplacingNode');
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
+  it('must also exist if the same change replaces the StatefulSet', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.editSpec({
+      tls: { ...tls, clientCertificates: 'Required' },
+      authentication: 'Disabled',
+      persistence: { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' },
+    });
+    await world.settle();
+    expect(mounted()).to.equal(undefined);
+    expect(JSON.stringify(world.get(resourceTypes.StatefulSet, 'demo'))).to.contain('demo-auth');
+  });
 });

@@ -50,7 +50,7 @@ function choosePasswords({ cluster, findings, observed }: Context) {
   const wanted = wantedPasswords(cluster);
   if (wanted.length > 0 || !demandsCertificates(tlsSetting(cluster.spec))) return wanted;
   const waits = findings.certificateProblem !== undefined || isBlocked(findings);
-  return waits ? mountedPasswords(templateSpecIn(observed.statefulSet) ?? {}) : wanted;
+  return waits ? mountedPasswords(currentSpecOf(observed) ?? {}) : wanted;
 }
 
 /** Running pods keep their certificates, or go on without TLS, until the wanted ones are valid. */
@@ -58,7 +58,7 @@ function chooseCertificateSecret(context: Context): string | undefined {
   const { cluster, findings, observed } = context;
   const wanted = certificateSecretOf(cluster);
   if (wanted === undefined) return undefined;
-  const known = templateSpecIn(observed.statefulSet);
+  const known = currentSpecOf(observed);
   const waits = findings.certificateProblem !== undefined && known !== undefined;
   if (waits) return mountedCertificateSecret(known);
   // New pods demand certificates as long as old ones do, and the wanted Secret may lack their issuer.
@@ -97,6 +97,11 @@ function isEarlierImage({ observed, tools }: Context, image: string): boolean {
   return specsOf(observed).some(
     (spec) => needsSeedInConfigMap(spec) && containerImage(spec) === image,
   );
+}
+
+/** While the StatefulSet is being replaced, only the pods show which Secrets are in use. */
+function currentSpecOf(observed: Observed): JsonObject | undefined {
+  return specsOf(observed).find((spec) => spec !== undefined);
 }
 
 function specsOf({ statefulSet, nodes }: Observed): readonly (JsonObject | undefined)[] {

@@ -8,6 +8,7 @@ import { tryWrite } from '../apply-object.ts';
 import { annotationOf, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
+import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { planReplacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -37,8 +38,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const { pod, name } = findings.replacement.node;
   const { uid, resourceVersion } = pod?.metadata ?? {};
   if (pod === undefined || uid === undefined || resourceVersion === undefined) return;
-  // Only running nodes still have these passwords.
-  if (findings.passwordProblems.length > 0) return;
+  if (awaitedSecretsText(context) !== undefined) return;
   // The nodes that stay must be able to take over its shards.
   if (findCutOffNodes(context).some((node) => node !== name)) return;
   const isStored =

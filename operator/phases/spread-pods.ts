@@ -8,6 +8,7 @@ import { tryWrite } from '../apply-object.ts';
 import { keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { stayingNodes } from '../observe-cluster.ts';
+import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCrowdedPod, isBound } from '../plan/crowded-hosts.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { isReady } from '../plan/pod-health.ts';
@@ -56,7 +57,7 @@ function isAtRest(context: Context): boolean {
   return (
     cluster.spec.replicationFactor > 1 &&
     findings.isComplete &&
-    findings.passwordProblems.length === 0 &&
+    awaitedSecretsText(context) === undefined &&
     findCutOffNodes(context).length === 0 &&
     findings.replacement.kind === 'done' &&
     running.length + waiting.length === 0 &&

@@ -4,6 +4,7 @@ import { namesText, rangesText } from '../condition-format.ts';
 import { annotations } from '../object-names.ts';
 import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
+import { awaitedSecretsText } from './awaited-secrets.ts';
 import { isReady, type NodeFault } from './pod-health.ts';
 import type { ShardSummary } from './shard-summary.ts';
 
@@ -85,15 +86,16 @@ function stuckText({ findings }: Context): string {
   return problem === undefined ? '' : `, which can not move to others: ${problemText(problem)}`;
 }
 
-export function replacementText({ findings }: Context): string {
-  const { replacement } = findings;
+export function replacementText(context: Context): string {
+  const { replacement } = context.findings;
   if (replacement.kind === 'evacuate') {
     const { node, outdated } = replacement;
     return `Nodes to replace: ${namesText(outdated)}; the data of ${node.name} moves to other nodes first`;
   }
   const outdated = replacement.kind === 'done' ? [] : replacement.outdated;
-  if (findings.passwordProblems.length > 0) {
-    return `Nodes to replace: ${namesText(outdated)}; waiting until all users have valid passwords`;
+  const awaited = awaitedSecretsText(context);
+  if (awaited !== undefined) {
+    return `Nodes to replace: ${namesText(outdated)}; waiting until ${awaited}`;
   }
   const underReplicated = replacement.kind === 'wait' ? replacement.underReplicated : [];
   const waits =
