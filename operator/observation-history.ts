@@ -9,6 +9,7 @@ import type { Pod } from './kubernetes-objects.ts';
 import { MoveProgress } from './move-progress.ts';
 import { OperationAverages } from './operation-averages.ts';
 import { addSample, type LoadHistory, type LoadSample } from './plan/load-history.ts';
+import type { Grant } from './plan/plan-users.ts';
 import type { PeerSecret } from './specs/peer-secret.ts';
 
 export interface KnownShard {
@@ -30,6 +31,7 @@ export class ObservationHistory {
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
   readonly #reportedGenerations = new Map<string, string>();
+  readonly #grants = new Map<string, readonly Grant[]>();
   readonly #loads = new Map<string, LoadHistory>();
 
   /** Records that a node Lease named this incarnation and this pod. */
@@ -94,6 +96,15 @@ export class ObservationHistory {
 
   knownReportedGenerations(clusterUid: string): string | undefined {
     return this.#reportedGenerations.get(clusterUid);
+  }
+
+  /** Records the rights of each password, because pods can have it longer than the spec. */
+  recordGrants(clusterUid: string, grants: readonly Grant[]): void {
+    setBounded(this.#grants, clusterUid, grants);
+  }
+
+  knownGrants(clusterUid: string): readonly Grant[] {
+    return this.#grants.get(clusterUid) ?? [];
   }
 
   /** Adds a sample of a cluster's load, and returns the samples of the last `keepMs`. */

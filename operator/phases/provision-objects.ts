@@ -14,7 +14,8 @@ import { ApiError, eachBounded, type View } from '../object-api.ts';
 import { isOwn } from '../observe-cluster.ts';
 import { planEvictions } from '../plan/evictions.ts';
 import { imageOf } from '../plan/node-image.ts';
-import { planSettings } from '../plan/shared-settings.ts';
+import { planUsers } from '../plan/plan-users.ts';
+import { planSettings, rolloutOf } from '../plan/shared-settings.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { type Context, isBlocked } from '../reconcile-context.ts';
 import { buildConfigMap, seedOf } from '../specs/config-map.ts';
@@ -78,6 +79,8 @@ async function ensureConfig(context: Context, secret: PeerSecret | undefined): P
   const seed = isNeeded ? (secret?.hashSeed ?? seedOf(observed.configMap)) : undefined;
   if (isNeeded && seed === undefined) return;
   const wanted = buildConfigMap(cluster, planSettings(context), seed);
+  const { grants } = planUsers(context, rolloutOf(context));
+  context.tools.history.recordGrants(cluster.metadata.uid, grants);
   await applyObject(context, resourceTypes.ConfigMap, wanted, observed.configMap);
 }
 

@@ -113,4 +113,60 @@ describe('settings that old and new pods share', () => {
     await world.settle();
     expect(users()).to.deep.equal([admin]);
   });
+
+  const deleteConfigMap = () =>
+    world.api.objects.delete(
+      resourceTypes.ConfigMap,
+      world.get(resourceTypes.ConfigMap, 'demo-config') as never,
+    );
+
+  for (const after of [
+    { users: [userWith('new', admin)] },
+    { users: undefined, authentication: 'Disabled' },
+  ] as const) {
+    it(`keep the rights if the ConfigMap is deleted after ${JSON.stringify(after)}`, async () => {
+      await beginRollout({ users: [userWith('old')] }, after);
+      deleteConfigMap();
+      await world.reconcile();
+      expect(users()).to.deep.equal([limited]);
+    });
+  }
+
+  it('return the rights when mistyped keys are corrected', async () => {
+    world.create({ replicationFactor: 3, users: [userWith('old')] });
+    await world.settle();
+    for (const [keys, common] of [
+      [['typo*'], []],
+      [['*'], limited.keys],
+    ] as const) {
+      world.editSpec({ users: [userWith('new', { keys })] });
+      await world.reconcile();
+      await world.reconcile();
+      expect(users()).to.deep.equal([{ ...limited, keys: common }]);
+    }
+  });
+
+  it('keep the only users of the pods until their successors have passwords', async () => {
+    await beginRollout({}, { users: [userWith('typo', { name: 'app' })] });
+    await world.settle();
+    expect(users()).to.deep.equal([admin, { ...limited, name: 'app' }]);
+    await change({ users: [userWith('new', { name: 'app' })] });
+    expect(users()).to.deep.equal([{ ...limited, name: 'app' }]);
+  });
+
+  it('revoke a user despite a missing password if another one can log in', async () => {
+    const before = [userWith('old'), userWith('old', { name: 'ops' })];
+    await beginRollout({ users: before }, { users: [userWith('typo')] });
+    expect(users()).to.deep.equal([limited]);
+  });
+
+  it('do not bring a revoked user back because of a later typo', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    for (const key of ['new', 'typo']) {
+      world.editSpec({ users: [userWith(key, { name: 'app' })] });
+      await world.reconcile();
+      expect(users()).to.deep.equal([{ ...limited, name: 'app' }]);
+    }
+  });
 });

@@ -2,7 +2,6 @@
  * Plans the content of the ConfigMap. Old and new pods reload the same files, but each keeps the
  * Secrets of its template. So the settings about these Secrets must suit all pods. Pure.
  */
-import { parseUsers } from '@r-db/proto/users.ts';
 import type { JsonObject } from '../canonical-json.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -14,14 +13,14 @@ import {
   plainConnectionsEntry,
 } from '../specs/certificates.ts';
 import { settingFiles } from '../specs/config-map.ts';
-import { authenticationOf, mountedPasswords, usersEntry, usersOf } from '../specs/passwords.ts';
+import { authenticationOf, mountedPasswords, usersEntry } from '../specs/passwords.ts';
 import { templateSpecIn } from '../specs/settings-mounts.ts';
-import { intersectRights } from './intersect-rights.ts';
+import { planUsers } from './plan-users.ts';
 
 /** Undefined: there is no such file. */
 type Files = Readonly<Record<string, string | undefined>>;
 
-interface Rollout {
+export interface Rollout {
   readonly cluster: RDbCluster;
   /** Specs of all pods, and of those that the StatefulSet would create now. */
   readonly podSpecs: readonly JsonObject[];
@@ -32,7 +31,11 @@ interface Rollout {
 export function planSettings(context: Context): Record<string, string> {
   const rollout = rolloutOf(context);
   const { wanted } = rollout;
-  const files = { ...wanted, ...keepTls(rollout), [usersEntry]: planUsers(rollout) };
+  const files = {
+    ...wanted,
+    ...keepTls(rollout),
+    [usersEntry]: planUsers(context, rollout).setting,
+  };
   return Object.fromEntries(
     Object.entries(files).filter((file): file is [string, string] => file[1] !== undefined),
   );
@@ -73,28 +76,4 @@ function keepTls(rollout: Rollout): Files {
   const kept = { [clientCertificatesEntry]: clients, [plainConnectionsEntry]: plain };
   const acceptsPlain = cluster.spec.tls?.plainConnections === 'Accepted';
   return acceptsPlain ? { ...kept, [plainConnectionsEntry]: 'Accepted' } : kept;
-}
-
-/** While a user has passwords from two Secrets, neither must get the rights of the other. */
-function planUsers({ cluster, podSpecs, current, wanted }: Rollout): string | undefined {
-  const mounted = podSpecs.flatMap(mountedPasswords);
-  if (mounted.length === 0) return wanted[usersEntry];
-  const users = authenticationOf(cluster) === 'Password' ? usersOf(cluster) : cluster.spec.users;
-  // Authentication is being turned off, but clients of the old pods must still log in.
-  if (users === undefined || users.length === 0) return current[usersEntry] ?? wanted[usersEntry];
-  const changing = users.filter(({ name: user, passwordSecret: { name, key } }) =>
-    mounted.some((one) => one.user === user && (one.name !== name || one.key !== key)),
-  );
-  const known = rightsIn(current);
-  const planned = rightsIn(wanted).flatMap((after) => {
-    if (!changing.some(({ name }) => name === after.name)) return [after];
-    const before = known.find(({ name }) => name === after.name);
-    return before === undefined ? [] : [intersectRights({ before, after })];
-  });
-  return changing.length === 0 ? wanted[usersEntry] : JSON.stringify(planned);
-}
-
-function rightsIn(files: Files) {
-  const users = parseUsers(files[usersEntry] ?? '');
-  return typeof users === 'string' ? [] : users;
 }

@@ -50,7 +50,7 @@ function mountsPasswords({ spec }: KubernetesObject): boolean {
 }
 
 /** A user, with the name and the key of the Secret that has the password. */
-interface PasswordSource {
+export interface PasswordSource {
   readonly user: string;
   readonly name: string;
   readonly key: string;
