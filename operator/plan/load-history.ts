@@ -101,6 +101,12 @@ export function cpuAverages(history: LoadHistory): readonly number[] {
   return averages;
 }
 
+/** The last average. It begins again after a sample without CPU use, as a node that has just started sends. */
+export function latestCpuAverage(history: LoadHistory): number | undefined {
+  const first = history.findLastIndex(({ cpu }) => cpu === undefined) + 1;
+  return cpuAverages(history.slice(first)).at(-1);
+}
+
 /** The growth of the used memory in bytes per second: the slope of the line through all samples. */
 export function memoryGrowth(history: LoadHistory): number {
   const meanMs = history.reduce((sum, { atMs }) => sum + atMs, 0) / history.length;

@@ -184,4 +184,25 @@ describe('the autoscaler', () => {
     expect(plan({ ...limited, nodes: 5 })).to.include({ nodes: 6, reason: 'Memory' });
     expect(plan({ ...limited, nodes: 6 })).to.include({ nodes: 6, reason: 'AtMaximum' });
   });
+
+  it('adds nodes for the memory although maxNodes allows none that help the CPU', () => {
+    const busy = { shards: 12, nodes: 6, targets: { ...targets, maxNodes: 10 } };
+    expect(plan({ ...busy, history: steady(5300, 90, 5.5) })).to.include({
+      nodes: 9,
+      reason: 'Memory',
+    });
+  });
+
+  it('removes nodes with a CPU target and a delay below the time of its average', () => {
+    const short = { ...targets, scaleInDelaySeconds: 60 };
+    expect(plan({ history: steady(1200, 15, 1), targets: short })).to.include({ nodes: 3 });
+    expect(plan({ history: steady(1200, 15, 2.5), targets: short })).to.equal(undefined);
+  });
+
+  it('follows the CPU although a new node did not report its use once', () => {
+    const history = steady(2000, 50, 3.5).map((one, minute) =>
+      minute === 10 ? { ...one, cpu: undefined } : one,
+    );
+    expect(plan({ history, targets })).to.include({ nodes: 6, reason: 'CPU' });
+  });
 });

@@ -9,6 +9,7 @@ import {
   coveredMs,
   cpuAverages,
   type LoadHistory,
+  latestCpuAverage,
   memoryGrowth,
   recentLoad,
 } from './load-history.ts';
@@ -72,13 +73,19 @@ function addNodes(input: NodeCountInput): NodeCountDecision | undefined {
   if (need.nodes <= nodes) {
     return undefined;
   }
-  const pieces = need === cpu ? shards : shards * replicationFactor;
-  const allowed = usefulNodes(pieces, Math.min(need.nodes, targets.maxNodes));
-  if (allowed <= nodes) {
+  const limitNeed = (one: NodeCountDecision, pieces: number) => ({
+    ...one,
+    nodes: usefulNodes(pieces, Math.min(one.nodes, targets.maxNodes)),
+  });
+  // Below `maxNodes`, more nodes can help the memory even if they don't help the CPU.
+  const forMemory = limitNeed(memory, shards * replicationFactor);
+  const forCpu = limitNeed(cpu, shards);
+  const allowed = forCpu.nodes > forMemory.nodes ? forCpu : forMemory;
+  if (allowed.nodes <= nodes) {
     const message = `${need.message}. ${need.nodes} nodes are needed, but maxNodes is ${targets.maxNodes}`;
     return { nodes, reason: 'AtMaximum', message };
   }
-  return { ...need, nodes: allowed };
+  return allowed;
 }
 
 /** The number of nodes that the memory needs: now, and when new nodes have got their data. */
@@ -108,7 +115,7 @@ function memoryNeed(input: NodeCountInput): NodeCountDecision {
 function cpuNeed(input: NodeCountInput): NodeCountDecision {
   const { nodes, shards, history, targets } = input;
   const target = (targets.targetCPUPercent ?? Number.POSITIVE_INFINITY) / 100;
-  const average = cpuAverages(history).at(-1) ?? 0;
+  const average = latestCpuAverage(history) ?? 0;
   const latest = Math.max(average, history.at(-1)?.cpu ?? 0);
   const part = cpuPart(input, average, nodes);
   const message =
@@ -166,7 +173,9 @@ function enoughFor(input: NodeCountInput, load: LoadHistory): number {
   const { targets, nodes } = input;
   const { minNodes, targetMemoryPercent, targetCPUPercent } = targets;
   const used = Math.max(...load.map(({ usedBytes }) => usedBytes));
-  const averages = cpuAverages(load);
+  // A short delay contains no whole average.
+  const isShort = coveredMs(load) < limits.cpuWindowMs;
+  const averages = isShort ? cpuAverages(input.history).slice(-1) : cpuAverages(load);
   // Nobody knows whether fewer nodes are enough.
   if (targetCPUPercent !== undefined && averages.length === 0) {
     return nodes;
