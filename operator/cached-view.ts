@@ -170,6 +170,13 @@ export class CachedView implements View, AsyncDisposable {
     }
     if (resource === resourceTypes.Pod) onPod(object as Pod);
     const key = clusterKey(resource, object);
+    const formerKey =
+      event.kind === 'put' && event.before ? clusterKey(resource, event.before) : undefined;
+    // Otherwise the former cluster would keep the last state of this object forever.
+    if (formerKey !== undefined && formerKey !== key) {
+      this.#updateIndex(resource, formerKey, { kind: 'deleted', object });
+      onChange(formerKey);
+    }
     if (key === undefined) return;
     if (resource !== resourceTypes.RDbCluster) this.#updateIndex(resource, key, event);
     if (event.kind === 'put' && event.before !== undefined && isSame(event.before, object)) return;
