@@ -69,4 +69,8 @@ describe('quantities', () => {
     expect(sameQuantity('1Gi', 1024 ** 3)).to.equal(true);
     expect(unitsRoundedUp('1500m')).to.equal(2);
   });
+
+  it('do not take the suffix Ei for an exponent', () => {
+    expect(unitsRoundedUp('1Ei')).to.equal(1024 ** 6);
+  });
 });

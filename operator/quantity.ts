@@ -64,7 +64,7 @@ export function unitsRoundedUp(value: string | number): number | undefined {
 }
 
 function exponentOf(suffix: string): number {
-  return /^[eE]/.test(suffix) ? Number(suffix.slice(1)) : 0;
+  return /^[eE][+-]?\d/.test(suffix) ? Number(suffix.slice(1)) : 0;
 }
 
 function isText(value: unknown): value is string | number {
