@@ -8,11 +8,16 @@ tests:
     input_series:
       - {series: 'rdb_operator_leader{pod="operator"}', values: '1x200'}
       - {series: 'rdb_operator_shard_losses{cluster="demo"}', values: '0x20 3x40'}
+      - {series: 'rdb_operator_shard_losses{cluster="demo",pod="new"}', values: '_x40 3x40'}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 22m
         exp_samples: [{labels: '{alertname="RDbDataLost"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 42m
+        exp_samples: [{labels: '{alertname="RDbDataLost"}', value: 1}]
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 55m}
   - name: RDbUnavailable
     interval: 1m
     input_series:

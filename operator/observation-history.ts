@@ -32,6 +32,8 @@ export class ObservationHistory {
   readonly #peerSecrets = new Map<string, PeerSecret>();
   readonly #reportedGenerations = new Map<string, string>();
   readonly #grants = new Map<string, readonly Grant[]>();
+  readonly #lostGenerations = new Map<string, number>();
+  readonly #lossCounts = new Map<string, number>();
   readonly #loads = new Map<string, LoadHistory>();
 
   /** Records that a node Lease named this incarnation and this pod. */
@@ -105,6 +107,21 @@ export class ObservationHistory {
 
   knownGrants(clusterUid: string): readonly Grant[] {
     return this.#grants.get(clusterUid) ?? [];
+  }
+
+  /** Records that a generation of a shard began with empty data. A repeated report counts once. */
+  recordLoss(
+    clusterUid: string,
+    { shard, generation }: Record<'shard' | 'generation', number>,
+  ): void {
+    const key = `${clusterUid}/${shard}`;
+    if (this.#lostGenerations.get(key) === generation) return;
+    setBounded(this.#lostGenerations, key, generation);
+    setBounded(this.#lossCounts, clusterUid, this.countLosses(clusterUid) + 1);
+  }
+
+  countLosses(clusterUid: string): number {
+    return this.#lossCounts.get(clusterUid) ?? 0;
   }
 
   /** Adds a sample of a cluster's load, and returns the samples of the last `keepMs`. */

@@ -12,7 +12,7 @@ export interface ClusterFigures {
   readonly status: RDbClusterStatus;
   readonly backups: readonly BackupFigures[];
   readonly wanted: number;
-  /** How often shards restarted empty: generations above the first, summed over all shards. */
+  /** How often shards restarted empty since the start of the operator. */
   readonly losses: number;
   /** Bytes that were moved between nodes since the start of the operator. */
   readonly movedBytes: number;
@@ -94,7 +94,7 @@ export class OperatorMetrics {
     );
     this.#perCluster(
       'rdb_operator_shard_losses',
-      'How often shards lost every copy and restarted with empty data, since the creation of the cluster',
+      'How often shards lost every copy and restarted with empty data, since the start of the operator',
       [],
       ({ losses }) => [[{}, losses]],
     );

@@ -152,22 +152,6 @@ describe('the operator as a process', () => {
     }
   });
 
-  it('counts the losses of shards that were split off', async () => {
-    world.splitsShards = true;
-    world.create({ shards: 3, replicationFactor: 1 });
-    await world.settle(60);
-    for (const pod of ['demo-0', 'demo-1', 'demo-2']) world.kubernetes.restartContainer(pod);
-    await world.settle(60);
-    expect(world.cluster.status?.shards).to.include({ total: 6 });
-    const { registry } = start('a').metrics;
-    let losses: string | undefined;
-    while (losses === undefined) {
-      await new Promise(setImmediate);
-      losses = /^rdb_operator_shard_losses\S+ (\d+)$/m.exec(await registry.metrics())?.[1];
-    }
-    expect(losses).to.equal('6');
-  });
-
   it('writes nothing while nothing changes but renewed node Leases', async () => {
     start('a');
     world.create();

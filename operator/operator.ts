@@ -4,7 +4,6 @@ import { isNotFound } from '@r-db/kubernetes/kubernetes-error.ts';
 import type { Resource } from '@r-db/kubernetes/resources.ts';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import { KubernetesLeases } from '@r-db/leases/kubernetes-leases.ts';
-import { shardsMax } from '@r-db/proto/limits.ts';
 import { CachedView } from './cached-view.ts';
 import { failureText, isTransient, type Reconciled, runController } from './cluster-controller.ts';
 import { messageOf } from './errors.ts';
@@ -217,11 +216,7 @@ export class Operator implements AsyncDisposable {
     if (object === undefined) return;
     const uid = asCluster(object).metadata.uid;
     const wanted = wantedNodes(asCluster(object));
-    let losses = 0;
-    // Splits add shards to those of the spec.
-    for (let shard = 0; shard < shardsMax; shard++) {
-      losses += (this.#tools.history.lastKnownShard(uid, shard)?.generation ?? 1) - 1;
-    }
+    const losses = this.#tools.history.countLosses(uid);
     const { movedBytes } = this.#tools.history.moves.of(uid);
     const { namespace, name: cluster } = key;
     this.metrics.setCluster({ namespace, cluster }, { ...outcome, wanted, losses, movedBytes });

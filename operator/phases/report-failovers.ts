@@ -40,6 +40,10 @@ export async function reportDataLosses(context: Context): Promise<ReportedGenera
     return { ...reported, generations };
   }
   findings.failovers.push(...losses.failovers);
+  for (const [shard, generation] of losses.shards) {
+    if (losses.recovered.has(shard)) continue;
+    tools.history.recordLoss(cluster.metadata.uid, { shard, generation });
+  }
   const list = [...losses.shards].map(([shard, generation]) => `${shard}:${generation}`).join(',');
   for (const { node, cause, shards } of losses.failovers) {
     await tools.events.record(cluster, {

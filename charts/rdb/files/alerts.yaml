@@ -4,7 +4,10 @@ groups:
   - name: r-db-data
     rules:
       - alert: RDbDataLost
-        expr: increase(rdb_operator_shard_losses[10m]) > 0
+        # An operator that failed together with the nodes has counted the loss before its first sample.
+        expr: >-
+          increase(rdb_operator_shard_losses[10m]) > 0
+          or (rdb_operator_shard_losses > 0 unless last_over_time(rdb_operator_shard_losses[1d] offset 10m))
         labels:
           severity: critical
         annotations:
