@@ -23,7 +23,7 @@ export function* commandsOf(shard: LoadedShard, entry: LoadedKey): Generator<Wor
     yield ['RESTORE', key, expireAtMs ?? 0, dumped, 'REPLACE', 'ABSTTL'];
     return;
   }
-  // It expired since it was found.
+  // All fields of this hash have expired.
   if (dumped === null) return;
   yield ['DEL', key];
   yield* elementCommands(shard, entry);

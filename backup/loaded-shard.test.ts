@@ -1,4 +1,5 @@
 /** Reads a shard from its leader while clients write, and loads it into another engine. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@r-db/client/rdb-client.ts';
 import type { Words } from '@r-db/client/redis/command-buffer.ts';
 import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
@@ -163,6 +164,45 @@ describe('a shard that is read by a backup', function () {
     expect(pairs.length).to.equal(2 * longElements.length);
     const expiries = commands.filter(([name]) => name === 'HPEXPIREAT');
     expect(expiries.map((words) => words.at(-1) === expiring)).to.deep.equal([true]);
+  });
+
+  /** The commands must not change if two hours pass after the first one with this name. */
+  async function expectSameAfterDelay(slowCommand: string): Promise<void> {
+    using reader = node.host.readCopy(0) as CopyReader;
+    const shard = new LoadedShard();
+    await shard.load(decodeShard(encodeShard(read(reader, async () => {}))));
+    const list = function* () {
+      for (const key of shard.keys(0)) yield* commandsOf(shard, key);
+    };
+    const expected = [...list()];
+    const commands: Words[] = [];
+    const { now } = Date;
+    try {
+      for (const words of list()) {
+        commands.push(words);
+        if (words[0] === slowCommand) Date.now = () => now() + 7_200_000;
+      }
+    } finally {
+      Date.now = now;
+    }
+    expect(commands.map(([name]) => name)).to.include(slowCommand);
+    expect(isDeepStrictEqual(commands, expected)).to.equal(true);
+  }
+
+  it('keeps the expiry of fields that expire during their restore', async () => {
+    for (const [at, value] of longElements.entries()) {
+      await node.run('HSET', 'hash', `${at}`, value);
+      await node.run('HEXPIRE', 'hash', '3600', 'FIELDS', '1', `${at}`);
+    }
+    await expectSameAfterDelay('HSET');
+  });
+
+  it('has all commands for a stream that expires during its restore', async () => {
+    for (const value of longElements) await node.run('XADD', 'stream', '*', 'field', value);
+    await node.run('XGROUP', 'CREATE', 'stream', 'readers', '0');
+    await node.run(...'XREADGROUP GROUP readers one COUNT 1 STREAMS stream >'.split(' '));
+    await node.run('EXPIRE', 'stream', '3600');
+    await expectSameAfterDelay('XADD');
   });
 
   it('has commands that create a stream again which is too long for DUMP', async () => {

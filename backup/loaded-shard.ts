@@ -16,6 +16,15 @@ export type LoadedKey = ScanResult['entries'][number];
 export class LoadedShard {
   #engine: Engine | undefined;
   #connection = 0;
+  #timeMs = 0;
+
+  /**
+   * The time of all reads, in milliseconds since the Unix epoch. It stops at `load`, so that nothing
+   * expires between two reads of one key. The cluster gets the expiry times and applies them.
+   */
+  get timeMs(): number {
+    return this.#timeMs;
+  }
 
   /**
    * Loads all frames of a shard, in place of the previous one. All shards of a backup have the same
@@ -32,6 +41,7 @@ export class LoadedShard {
       }
     }
     if (engine === undefined) throw new BackupError('it is empty');
+    this.#timeMs = Date.now();
     engine.publish(shard, {
       ...{ role: 'leader', epoch: 1, generation: 1, writable: false },
       readUntilMs: Number.POSITIVE_INFINITY,
@@ -64,14 +74,14 @@ export class LoadedShard {
     return [0, ...used];
   }
 
-  /** Yields all keys of a database that have not expired. Strings have their value. */
+  /** Yields all keys of a database that had not expired at `timeMs`. Strings have their value. */
   *keys(database: number): Generator<LoadedKey> {
     const engine = this.#loaded;
     engine.setDatabase(this.#connection, database);
     const options = { keysMax: scanKeys, bytesMax: scanBytes, withValues: true, database };
     let cursor = 0n;
     do {
-      const result = engine.scan(shard, cursor, options, Date.now(), 0);
+      const result = engine.scan(shard, cursor, options, this.#timeMs, 0);
       if (result.status !== 'ok') throw new Error(`the keys can't be read: ${result.status}`);
       yield* result.entries;
       cursor = result.cursor;
@@ -98,7 +108,7 @@ export class LoadedShard {
     const replies: Buffer[] = [];
     for (let start = 0; ; start = engine.result.consumed) {
       const stop = engine.execute(
-        ...([this.#connection, base, start, bytes, 0, Date.now(), 0] as const),
+        ...([this.#connection, base, start, bytes, 0, this.#timeMs, 0] as const),
       );
       replies.push(Buffer.from(engine.output.slice(0, engine.result.outputEnd)));
       if (stop === Stop.LongValue) {

@@ -31,7 +31,7 @@ function* consumerCommands(shard: LoadedShard, key: Uint8Array, group: Buffer): 
   for (const [id, consumer, idleMs, deliveries] of entriesOf(shard, ['XPENDING', key, group])) {
     yield [
       ...['XCLAIM', key, group, consumer as Buffer, 0, id as Buffer],
-      ...['TIME', Date.now() - Number(idleMs), 'RETRYCOUNT', Number(deliveries)],
+      ...['TIME', shard.timeMs - Number(idleMs), 'RETRYCOUNT', Number(deliveries)],
       ...['FORCE', 'JUSTID'],
     ];
   }
