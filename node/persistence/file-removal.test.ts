@@ -4,19 +4,21 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { epoch, generation, incarnation } from '../replication/core/identity.ts';
 import { start } from '../replication/core/position.ts';
+import { listLogFiles } from './log-reader.ts';
 import { NodeVolume } from './node-volume.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
 
 async function openWithShortFiles(disk: FakeDisk) {
+  const scheduler = new ManualScheduler();
   const volume = new NodeVolume({
     ...{ folder: 'data', owner: { node: 'demo-0', hashSeedCheck: 'ab' }, disk },
-    ...{ scheduler: new ManualScheduler(), syncsAlways: true },
+    ...{ scheduler, syncsAlways: true },
     lock: async () => ({ [Symbol.dispose]: () => {} }),
     onWarning: (message) => expect.fail(message),
     onFailure: ({ message }) => expect.fail(message),
     sizes: { fileBytes: 1_000, compactBytesMin: 1e9 },
   });
-  return { volume, copies: await volume.open({ rewritePart: () => 'none' }) };
+  return { volume, scheduler, copies: await volume.open({ rewritePart: () => 'none' }) };
 }
 
 async function waitForSync(volume: NodeVolume): Promise<void> {
@@ -50,5 +52,19 @@ describe('a volume that removes the files of its last copy', () => {
     await settle();
     const { copies } = await openWithShortFiles(disk.copy());
     expect([...copies.keys()]).to.deep.equal([1]);
+  });
+});
+
+describe('a volume that loses its last file after it was opened', () => {
+  it('refuses to load the shorter copy', async () => {
+    const disk = new FakeDisk();
+    await storeInSeveralFiles((await openWithShortFiles(disk)).volume, 0);
+    const { volume, scheduler } = await openWithShortFiles(disk);
+    await disk.remove((await listLogFiles(disk, 'data/log')).at(-1)?.path ?? '');
+    const loading = volume
+      .loadCopy(0, { create() {}, complete() {}, apply: () => true, install: () => 'installed' })
+      .catch(String);
+    await scheduler.advance(0);
+    expect(await loading).to.match(/is damaged: it ends at byte \d+ instead of \d+/);
   });
 });

@@ -308,7 +308,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const until = this.#log.end;
     try {
       await new Promise<void>((resolve) => this.whenWritten(resolve));
-      await readLog(this.#options.disk, this.#folder, { from, until }, async (header, content) => {
+      const { disk } = this.#options;
+      const end = await readLog(disk, this.#folder, { from, until }, async (header, content) => {
         const requested = loads.get(header.shard);
         if (requested === undefined || header.position < requested.load.from) return;
         try {
@@ -318,6 +319,11 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
           requested.reject(error);
         }
       });
+      if (end.position < until) {
+        throw new VolumeError(
+          `the log in ${this.#folder} is damaged: it ends at byte ${end.position} instead of ${until}`,
+        );
+      }
       for (const { load, resolve, reject } of loads.values()) {
         await load.finish().then(resolve, reject);
       }
