@@ -1,7 +1,7 @@
 /** Tests the object store against a server with the API of S3. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -81,6 +81,50 @@ describe('the S3 store', function () {
     expect(String(await readAll(store.read('one')))).to.equal('0123456789');
     broken.close();
     broken.closeAllConnections();
+  });
+
+  /** Starts a server whose status and text for each request come from `answerTo`. */
+  async function startStore(answerTo: (request: IncomingMessage) => readonly [number, string]) {
+    const fake = createServer((request, response) => {
+      const [status, text] = answerTo(request);
+      request.resume().on('end', () => response.writeHead(status).end(text));
+    }).listen(0, '127.0.0.1');
+    await once(fake, 'listening');
+    const { port } = fake.address() as AddressInfo;
+    return {
+      store: new S3Store({ ...options, endpoint: `http://127.0.0.1:${port}` }),
+      [Symbol.dispose]: () => fake.close().closeAllConnections(),
+    };
+  }
+  const errorOf = (code: string): string => `<Error><Code>${code}</Code></Error>`;
+
+  it('accepts that an object to delete is missing, but not its bucket', async () => {
+    const codes = ['NoSuchKey', 'NoSuchBucket'];
+    using fake = await startStore(() => [404, errorOf(codes.shift() ?? '')]);
+    await fake.store.remove('one');
+    expect(await fake.store.remove('one').catch(String)).to.contain('NoSuchBucket');
+  });
+
+  it('repeats the end of an upload until the store confirms it', async () => {
+    const answers = [
+      '<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>',
+      '<?xml version="1.0"?>  ',
+      errorOf('InternalError'),
+      '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>',
+    ];
+    using fake = await startStore(({ method }) => [
+      200,
+      (method === 'POST' && answers.shift()) || '',
+    ]);
+    await fake.store.write('long', chunks(s3PartBytes + 1));
+    expect(answers).to.deep.equal([]);
+  });
+
+  it('repeats a list that ends early', async () => {
+    const first = '<ListBucketResult><Key>of/demo/a</Key>';
+    const answers = [first, `${first}<Key>of/demo/b</Key></ListBucketResult>`];
+    using fake = await startStore(() => [200, answers.shift() ?? '']);
+    expect(await fake.store.list()).to.deep.equal(['a', 'b']);
   });
 
   it('keeps no part of an object whose source fails', async () => {

@@ -25,6 +25,8 @@ interface S3Request {
   readonly body?: Uint8Array | string;
   /** The bytes of the object, such as `bytes=0-99`. */
   readonly range?: string;
+  /** The XML element of a complete answer. S3 can send the status 200 before it fails. */
+  readonly result?: string;
 }
 
 interface S3Answer {
@@ -101,7 +103,8 @@ export class S3Store implements BackupStore {
         prefix,
         ...(token === undefined ? {} : { 'continuation-token': token }),
       };
-      const text = String((await this.#send({ method: 'GET', key: '', query })).content);
+      const result = 'ListBucketResult';
+      const text = String((await this.#send({ method: 'GET', key: '', query, result })).content);
       names.push(...textsOf(text, 'Key').map((key) => key.slice(prefix.length)));
       [token] = textsOf(text, 'NextContinuationToken');
     } while (token !== undefined);
@@ -109,7 +112,10 @@ export class S3Store implements BackupStore {
   }
 
   async remove(name: string): Promise<void> {
-    await this.#send({ method: 'DELETE', key: this.#keyOf(name) });
+    await this.#send({ method: 'DELETE', key: this.#keyOf(name) }).catch((error: unknown) => {
+      // Unlike AWS, Google Cloud Storage reports a missing object.
+      if (!(error instanceof MissingObjectError)) throw error;
+    });
   }
 
   #keyOf(name: string): string {
@@ -129,14 +135,12 @@ export class S3Store implements BackupStore {
       return `<Part><PartNumber>${index + 1}</PartNumber><ETag>${etag}</ETag></Part>`;
     });
     const body = `<CompleteMultipartUpload>${list.join('')}</CompleteMultipartUpload>`;
-    const answer = await this.#send({ method: 'POST', key, query: { uploadId }, body });
-    // S3 can begin a successful answer before it fails.
-    const text = String(answer.content);
-    if (text.includes('<Error>')) throw this.#refused(answer.status, text);
+    const result = 'CompleteMultipartUploadResult';
+    await this.#send({ method: 'POST', key, query: { uploadId }, body, result });
   }
 
   /** Sends a request, and repeats it while the store has no answer or an error of its own. */
-  async #send({ method, key, query = {}, body, range }: S3Request): Promise<S3Answer> {
+  async #send({ method, key, query = {}, body, range, result }: S3Request): Promise<S3Answer> {
     const path = key === '' ? '' : `/${key.split('/').map(encodeURIComponent).join('/')}`;
     const parameters = new URLSearchParams(query).toString();
     const url = `${this.#url}${path}${parameters === '' ? '' : `?${parameters}`}`;
@@ -149,7 +153,7 @@ export class S3Store implements BackupStore {
       const signal = AbortSignal.timeout(s3TimeoutMs);
       const answer = await this.#client
         .fetch(url, { method, headers, signal, ...content })
-        .then(readAnswer)
+        .then((response) => readAnswer(response, result))
         .catch((error: Error) => error);
       const hasAnswer = !(answer instanceof Error);
       if (hasAnswer && answer.status < 300) return answer;
@@ -171,10 +175,16 @@ export class S3Store implements BackupStore {
   }
 }
 
-const readAnswer = async (answer: Response): Promise<S3Answer> => ({
-  ...{ status: answer.status, headers: answer.headers },
-  content: Buffer.from(await answer.arrayBuffer()),
-});
+/** Throws if the transfer breaks, or if a successful answer lacks the end of its `result`. */
+async function readAnswer(response: Response, result: string | undefined): Promise<S3Answer> {
+  const { ok, status, headers } = response;
+  const content = Buffer.from(await response.arrayBuffer());
+  if (ok && result !== undefined && !content.includes(`</${result}>`)) {
+    const [code = `the ${result} is incomplete`] = textsOf(String(content), 'Code');
+    throw new Error(code);
+  }
+  return { status, headers, content };
+}
 
 const isTemporary = (answer: S3Answer | Error): boolean =>
   answer instanceof Error || answer.status >= 500 || answer.status === 429;
