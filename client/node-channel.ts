@@ -61,11 +61,11 @@ export class NodeChannel {
   /** Since when the connection is wanted and missing, in monotonic milliseconds. */
   #wantedSinceMs: number | undefined;
 
-  /** `through`: another node, which leads to this one. Undefined: connects directly. */
-  constructor(address: string, access: Access = {}, through?: string) {
+  /** `through` returns another node, which leads to this one, or undefined for a direct connection. */
+  constructor(address: string, access: Access = {}, through?: () => string | undefined) {
     this.address = address;
     this.#usesTls = access.tls !== undefined;
-    this.#openServices = () => openServices(address, access, through);
+    this.#openServices = () => openServices(address, access, through?.());
     this.#services = this.#openServices();
   }
 

@@ -123,7 +123,7 @@ export class Router {
    */
   async chooseTunnel(): Promise<void> {
     const { current } = this.topologyFollower;
-    const addresses = current === undefined ? [] : inSyncAddresses(current);
+    const addresses = current?.nodes.flatMap(({ grpc }) => grpc ?? []) ?? [];
     const seed = [...this.#seeds].find((one) => this.#nodes.get(one)?.channel.wasReady);
     if (seed === undefined || addresses.some((one) => this.#seeds.has(one))) return;
     const direct = addresses.map((one) => this.channelTo(one));
@@ -316,10 +316,16 @@ export class Router {
     }
   }
 
+  /** The topology stream moves to another seed if its seed fails, and new connections follow it. */
+  #findTunnel(): string | undefined {
+    if (this.#tunnel === undefined) return undefined;
+    return [...this.#seeds].find((one) => this.#nodes.get(one)?.channel.isReady()) ?? this.#tunnel;
+  }
+
   #nodeAt(address: string): Node {
     const known = this.#nodes.get(address);
     if (known !== undefined) return known;
-    const through = this.#seeds.has(address) ? undefined : this.#tunnel;
+    const through = () => (this.#seeds.has(address) ? undefined : this.#findTunnel());
     const channel = new NodeChannel(address, this.#access, through);
     const batcher = new Batcher({
       channel,
