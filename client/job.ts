@@ -1,6 +1,7 @@
 /** One operation until its end: its deadline, its attempts and its promise. */
 
 import type { WriteId } from '@r-db/proto/write-sessions.ts';
+import { listenForAbort } from './abort-listeners.ts';
 import type { Operation, OutcomeCase } from './client-operations.ts';
 import { attemptBytesPerMs, attemptMsMin } from './limits.ts';
 import { isOutcomeUnknown, RdbError } from './rdb-error.ts';
@@ -59,8 +60,7 @@ export class Job {
 
   readonly #timeoutMs: number;
   readonly #timer: NodeJS.Timeout;
-  readonly #signal: AbortSignal | undefined;
-  readonly #onAbort: () => void;
+  readonly #stopListening: (() => void) | undefined;
   readonly #onSettled: (job: Job) => void;
   #resolve: (outcome: OutcomeCase) => void = () => undefined;
   #reject: (error: unknown) => void = () => undefined;
@@ -82,9 +82,8 @@ export class Job {
       this.#reject = reject;
     });
     this.#timer = setTimeout(() => this.expire(), time.timeoutMs);
-    this.#signal = time.signal;
-    this.#onAbort = () => this.fail(time.signal?.reason);
-    time.signal?.addEventListener('abort', this.#onAbort, { once: true });
+    const { signal } = time;
+    this.#stopListening = signal && listenForAbort(signal, () => this.fail(signal.reason));
   }
 
   /**
@@ -170,7 +169,7 @@ export class Job {
     this.settled = true;
     this.id?.session.releaseNumber(this.id.number);
     clearTimeout(this.#timer);
-    this.#signal?.removeEventListener('abort', this.#onAbort);
+    this.#stopListening?.();
     this.#onSettled(this);
     return true;
   }

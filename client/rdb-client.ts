@@ -220,7 +220,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Calls `listener` after each change of the topology. Returns a function that removes the
-   * listener.
+   * listener. An error of the listener becomes a warning of the process.
    */
   onTopology(listener: (topology: Topology) => void): () => void {
     return this.#router.onTopology(listener);

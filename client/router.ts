@@ -16,6 +16,7 @@ import {
   replicaAddresses,
   type Topology,
 } from './client-topology.ts';
+import { createDeferred, type Deferred } from './deferred.ts';
 import { type Attempt, Job, type JobTime, type Target } from './job.ts';
 import type { EarlierOperations } from './key-order.ts';
 import {
@@ -64,7 +65,8 @@ export class Router {
   #tunnel: string | undefined;
   #bytes = 0;
   #closed = false;
-  #idle: (() => void) | undefined;
+  #hasClosedChannels = false;
+  #idle: Deferred<void> | undefined;
   #topology: Topology | undefined;
   #ranges: SlotRanges | undefined;
   #topologyListeners = new Set<(topology: Topology) => void>();
@@ -138,8 +140,9 @@ export class Router {
     }
   }
 
-  /** Returns the connection to a node. Creates it on the first call. */
+  /** Returns the connection to a node. Creates it on the first call. Throws CLOSED after `close`. */
   channelTo(address: string): NodeChannel {
+    if (this.#hasClosedChannels) throw new RdbError('CLOSED', 'the client is closed');
     return this.#nodeAt(address).channel;
   }
 
@@ -152,9 +155,8 @@ export class Router {
   async drain(): Promise<void> {
     this.#closed = true;
     if (this.#jobs.size === 0) return;
-    await new Promise<void>((resolve) => {
-      this.#idle = resolve;
-    });
+    this.#idle ??= createDeferred();
+    await this.#idle.promise;
   }
 
   async close(): Promise<void> {
@@ -167,6 +169,7 @@ export class Router {
     clearTimeout(this.#connectingAhead);
     const stopped = this.topologyFollower.stop();
     for (const { channel } of this.#nodes.values()) channel.close();
+    this.#hasClosedChannels = true;
     await stopped;
     this.#nodes.clear();
   }
@@ -241,7 +244,7 @@ export class Router {
     this.#bytes -= job.operation.bytes;
     clearTimeout(this.#waiting.get(job));
     this.#waiting.delete(job);
-    if (this.#jobs.size === 0) this.#idle?.();
+    if (this.#jobs.size === 0) this.#idle?.resolve();
   }
 
   #onTopology(topology: Topology): void {
@@ -255,7 +258,14 @@ export class Router {
     }
     this.#closeUnusedChannels(topology);
     this.#connectAhead();
-    for (const listener of [...this.#topologyListeners]) listener(topology);
+    for (const listener of [...this.#topologyListeners]) {
+      try {
+        listener(topology);
+      } catch (error) {
+        // It would otherwise count as a failure of the call that has brought this topology.
+        process.emitWarning(`a listener of onTopology has failed: ${String(error)}`);
+      }
+    }
   }
 
   /** A shard has split, or the first topology has arrived. */
