@@ -3,6 +3,7 @@
  * Redis clients. If `{ NX: true }` had no effect, the write would replace a value.
  */
 import { wrongType } from './client-values.ts';
+import { timeoutMsMax } from './limits.ts';
 import { RdbError } from './rdb-error.ts';
 
 const call = ['timeoutMs', 'signal'];
@@ -27,4 +28,14 @@ export function checkOptions(kind: keyof typeof optionNames, options: object): v
     if (names.includes(name)) continue;
     throw new RdbError('INVALID', `there is no option ${name}; use ${names.join(', ')}`);
   }
+}
+
+/** Returns the time. Throws RdbError INVALID if no timer supports it. */
+export function checkTimeout(ms: number): number {
+  if (typeof ms !== 'number') throw wrongType('a timeout must be a number', ms);
+  if (ms >= 1 && ms <= timeoutMsMax) return ms;
+  throw new RdbError(
+    'INVALID',
+    `a timeout must be 1 to ${timeoutMsMax} milliseconds, and is ${ms}`,
+  );
 }

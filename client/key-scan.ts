@@ -5,7 +5,7 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { ScanRequest, ScanResponse } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { findShard } from '@r-db/proto/slot-ranges.ts';
-import { checkOptions } from './check-options.ts';
+import { checkOptions, checkTimeout } from './check-options.ts';
 import { leaderAddress, type Topology } from './client-topology.ts';
 import {
   type Bytes,
@@ -14,7 +14,13 @@ import {
   versionToBytes,
   versionToText,
 } from './client-values.ts';
-import { backoffMsMax, backoffMsMin, redirectsAtOnceMax, seedTimeoutMs } from './limits.ts';
+import {
+  backoffMsMax,
+  backoffMsMin,
+  redirectsAtOnceMax,
+  seedTimeoutMs,
+  topologyDoubtMs,
+} from './limits.ts';
 import { errorFromCall, RdbError, retryPolicyOf } from './rdb-error.ts';
 import { backoffMs, delay } from './retry-delay.ts';
 import type { Router } from './router.ts';
@@ -67,7 +73,7 @@ export async function* scanKeys(
   timeoutMs: number,
 ): AsyncGenerator<ScanEntry, void, undefined> {
   checkOptions('scan', options);
-  const scan = new KeyScan(router, options, options.timeoutMs ?? timeoutMs);
+  const scan = new KeyScan(router, options, checkTimeout(options.timeoutMs ?? timeoutMs));
   for await (const page of scan.pages()) {
     const token = scan.token();
     for (const { key, value, version, expireAtMs } of page.entries) {
@@ -144,11 +150,12 @@ class KeyScan {
       const message = error instanceof Error ? error.message : String(error);
       throw new RdbError('UNAVAILABLE', message, { cause: error });
     }
+    this.#signal.throwIfAborted();
     const stream = channel.keyValue.scan(this.#request());
     const abort = (): void => stream.cancel();
     this.#signal.addEventListener('abort', abort, { once: true });
     try {
-      for await (const page of this.#messagesWithDeadline(stream)) {
+      for await (const page of this.#messagesWithDeadline(stream, address)) {
         this.#advance(page);
         yield page;
         this.#progressMs = performance.now();
@@ -204,9 +211,11 @@ class KeyScan {
 
   /**
    * Returns the messages of the stream. Throws DEADLINE_EXCEEDED if the next one takes too long.
+   * Cancels a silent stream if another node leads now, because the one at `address` may hang.
    */
   async *#messagesWithDeadline(
     stream: ClientReadableStream<ScanResponse>,
+    address: string,
   ): AsyncGenerator<ScanResponse, void, undefined> {
     const messages = (stream as AsyncIterable<ScanResponse>)[Symbol.asyncIterator]();
     for (;;) {
@@ -215,10 +224,15 @@ class KeyScan {
         late = true;
         stream.cancel();
       }, this.#timeoutMs);
+      const leaderCheck = setInterval(() => {
+        const { topologyFollower } = this.#router;
+        topologyFollower.replaceSilentStream();
+        const { current } = topologyFollower;
+        if (current && leaderAddress(current, this.#routingShard) !== address) stream.cancel();
+      }, topologyDoubtMs);
+      let next: IteratorResult<ScanResponse>;
       try {
-        const { done, value } = await messages.next();
-        if (done) return;
-        yield value;
+        next = await messages.next();
       } catch (error) {
         if (late) {
           throw new RdbError('DEADLINE_EXCEEDED', `no page within ${this.#timeoutMs} ms`, {
@@ -229,7 +243,10 @@ class KeyScan {
         throw error;
       } finally {
         clearTimeout(timer);
+        clearInterval(leaderCheck);
       }
+      if (next.done) return;
+      yield next.value;
     }
   }
 
@@ -267,6 +284,7 @@ class KeyScan {
     }
     const leftMs = this.#progressMs + this.#timeoutMs - performance.now();
     if (!error.retryable || leftMs <= 0) throw error;
+    this.#router.topologyFollower.replaceSilentStream();
     const range = { minMs: backoffMsMin, maxMs: backoffMsMax };
     const waitMs = Math.max(
       error.retryAfterMs ?? 0,

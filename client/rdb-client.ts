@@ -2,7 +2,7 @@
 import type { ReadShardResponse } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import type { StatsResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { formatAddress, grpcPort } from './addresses.ts';
-import { checkOptions } from './check-options.ts';
+import { checkOptions, checkTimeout } from './check-options.ts';
 import {
   checkOperations,
   type DeleteOptions,
@@ -16,10 +16,10 @@ import {
   type TouchResult,
 } from './client-operations.ts';
 import type { Topology } from './client-topology.ts';
-import { type Bytes, type Value, wrongType } from './client-values.ts';
+import type { Bytes, Value } from './client-values.ts';
 import { type EarlierOperations, KeyOrder } from './key-order.ts';
 import { type ScanEntry, type ScanOptions, scanKeys } from './key-scan.ts';
-import { connectTimeoutMsDefault, timeoutMsDefault, timeoutMsMax } from './limits.ts';
+import { connectTimeoutMsDefault, timeoutMsDefault } from './limits.ts';
 import { chooseAccess, parseTarget, type TlsOptions } from './login.ts';
 import { moveReplica, type ReplicaMove } from './move-replica.ts';
 import { errorFromCall, RdbError } from './rdb-error.ts';
@@ -353,13 +353,4 @@ async function waitForFirstTopology(
     clearTimeout(onTimeout);
     signal?.removeEventListener('abort', onAbort);
   }
-}
-
-function checkTimeout(ms: number): number {
-  if (typeof ms !== 'number') throw wrongType('a timeout must be a number', ms);
-  if (ms >= 1 && ms <= timeoutMsMax) return ms;
-  throw new RdbError(
-    'INVALID',
-    `a timeout must be 1 to ${timeoutMsMax} milliseconds, and is ${ms}`,
-  );
 }

@@ -57,7 +57,7 @@ export interface FakeNode {
   readonly faults: Fault[];
   /** Number of next batches that are executed, but get a broken connection instead of an answer. */
   breaksAfterExecuting: number;
-  /** While set, batches wait for it. */
+  /** While set, batches and scans wait for it. */
   hold: Promise<void> | undefined;
   /** Refusals (SHARD_MOVING) of the next transfers of leadership. */
   readonly handOverRefusals: HandOverRefusal[];
@@ -148,7 +148,7 @@ export class GrpcNode implements FakeNode {
     return {
       ...(Object.fromEntries(names.map((name) => [name, unused])) as unknown as KeyValueServer),
       batch: (call, callback) => void this.#batch(call, callback),
-      scan: (call) => this.#scan(call),
+      scan: (call) => void Promise.resolve(this.hold).then(() => this.#scan(call)),
     };
   }
 
