@@ -41,7 +41,10 @@ export async function chooseCertificates(
 ): Promise<Pick<ConnectOptions, 'tls'>> {
   const { RDB_CA: ca, RDB_TLS_DIRECTORY: directory } = environment;
   if (ca) {
-    return { tls: { ca: await readFile(ca, 'utf8') } };
+    const issuers = await readFile(ca, 'utf8').catch(({ message }: Error) => {
+      throw new RdbError('INVALID', `can't read the file in RDB_CA: ${message}`);
+    });
+    return { tls: { ca: issuers } };
   }
   if (!directory) return {};
   const [authorities = '', certificate = '', key = ''] = await Promise.all(

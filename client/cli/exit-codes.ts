@@ -32,6 +32,7 @@ export function exitCodeOf(error: unknown): ExitCode {
       return exitCodes.unreachable;
     case 'OUTCOME_UNKNOWN':
     case 'DEADLINE_EXCEEDED':
+    case 'SESSION_ENDED':
       return exitCodes.unknown;
     case 'NOT_LEADER':
     case 'NOT_ENOUGH_IN_SYNC':
@@ -47,7 +48,6 @@ export function exitCodeOf(error: unknown): ExitCode {
     case 'PERMISSION_DENIED':
     case 'CROSS_SLOT':
     case 'OVERLOADED':
-    case 'SESSION_ENDED':
     case 'GENERATION_CHANGED':
     case 'WATCH_GAP':
     case 'CLOSED':

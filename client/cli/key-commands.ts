@@ -1,4 +1,5 @@
 /** Commands about keys: get, set, del, incr, scan. */
+import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { type Bytes, op, type SetOptions } from '../mod.ts';
 import { UsageError } from './arguments.ts';
@@ -49,7 +50,7 @@ export const set: ClusterCommand = {
   takes: { min: 2, max: 2 },
   run: async (client, { args, output, timeoutMs, signal, openInput }) => {
     const [key = '', text = ''] = args.positionals;
-    const value: Bytes = text === '-' ? await buffer(openInput()) : text;
+    const value: Bytes = text === '-' ? await buffer(addAbortSignal(signal, openInput())) : text;
     const { applied, version } = await client.set(key, value, {
       ...setOptions(args),
       timeoutMs,
@@ -129,6 +130,7 @@ export const scan: ClusterCommand = {
         output.line(printable(keyBytes) + (value === undefined ? '' : `\t${printable(value)}`));
       }
       if (++count === limit) break;
+      await output.waitForReader(signal);
     }
     return exitCodes.ok;
   },

@@ -1,4 +1,6 @@
 /** Output of `rdb`: text for people, JSON for programs, colour only on a terminal. */
+import { once } from 'node:events';
+import { Writable } from 'node:stream';
 import { styleText } from 'node:util';
 
 export interface Stream {
@@ -48,6 +50,14 @@ export class Output {
     write();
     this.#stdout.write('\u001b[J');
     this.#isRefreshing = false;
+  }
+
+  /** Waits while a pipe is full. Otherwise all further output would collect in memory. */
+  async waitForReader(signal: AbortSignal): Promise<void> {
+    const stdout = this.#stdout;
+    if (stdout instanceof Writable && stdout.writableNeedDrain) {
+      await once(stdout, 'drain', { signal });
+    }
   }
 
   /** Writes the bytes unchanged, then a line end. */
