@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { formatAuthorization, parseTarget } from './login.ts';
+import { chooseAccess, formatAuthorization, parseTarget } from './login.ts';
+import { connect } from './mod.ts';
 
 describe('addresses with a password', () => {
   it('are URLs, or only host and port', () => {
@@ -19,6 +20,20 @@ describe('addresses with a password', () => {
     });
     for (const wrong of ['redis://a:1', 'rdb://u:%x@a', 'rdb://', 'u:p@a:1']) {
       expect(parseTarget(wrong), wrong).to.equal(undefined);
+    }
+  });
+
+  it('can have only the user, if an option has the password', () => {
+    const targets = [parseTarget('rdb://app@a:1') ?? expect.fail()];
+    const { login } = chooseAccess(targets, { password: 'secret' });
+    expect(login).to.deep.equal({ user: 'app', password: 'secret' });
+    expect(chooseAccess(targets, {}).login).to.equal(undefined);
+  });
+
+  it('never appear in an error', async () => {
+    for (const text of ['app:secret@a:1', 'rdb://app:secret,more@a:1', 'redis://:secret@a']) {
+      const failure = await connect({ addresses: text.split(',') }).catch(String);
+      expect(failure).to.contain('is not an address').and.not.contain('secret');
     }
   });
 

@@ -30,7 +30,8 @@ export interface Target {
   readonly address: Address;
   /** True for `rdbs://`. */
   readonly usesTls: boolean;
-  readonly login: Login | undefined;
+  /** A URL can name a user without a password. */
+  readonly login: Partial<Login> | undefined;
 }
 
 /** Returns the user and the certificates of `connect`. Those in a URL count if the options lack them. */
@@ -38,7 +39,8 @@ export function chooseAccess(
   targets: readonly Target[],
   { user, password, tls }: Partial<Login> & Pick<Access, 'tls'>,
 ): Access {
-  const given = targets.find(({ login }) => login !== undefined)?.login;
+  const logins = targets.flatMap(({ login }) => login ?? []);
+  const given = logins.find((login) => login.password !== undefined) ?? logins[0];
   const name = user ?? given?.user ?? defaultUser;
   const word = password ?? given?.password;
   return {
@@ -62,9 +64,10 @@ export function parseTarget(text: string): Target | undefined {
   if (address === undefined) return undefined;
   const usesTls = match?.[1] === 's';
   const [user = '', ...rest] = (match?.[2] ?? '').split(':');
-  if (rest.length === 0) return { address, usesTls, login: undefined };
+  if (!match?.[2]) return { address, usesTls, login: undefined };
   try {
     const [name, password] = [user, rest.join(':')].map(decodeURIComponent) as [string, string];
+    if (rest.length === 0) return { address, usesTls, login: { user: name } };
     return { address, usesTls, login: { user: name === '' ? defaultUser : name, password } };
   } catch {
     // A percent sign without two digits.

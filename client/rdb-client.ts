@@ -85,8 +85,10 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const targets = options.addresses.map((text) => {
     const target = parseTarget(text);
     if (target !== undefined) return target;
-    // The text can contain a password.
-    const shown = text.replace(/\/\/.*@/, '//…@');
+    // The text can contain a password, or its beginning if a list was split at a comma in it.
+    const shown = text
+      .replace(/^(\w+:\/\/)?.*@/s, '$1…@')
+      .replace(/^(rdbs?:\/\/[^:@]*:)[^@]*$/, '$1…');
     throw new RdbError(
       'INVALID',
       `"${shown}" is not an address; use host:port, such as 127.0.0.1:${grpcPort}`,

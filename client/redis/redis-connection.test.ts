@@ -5,6 +5,16 @@ import { describe, it } from 'mocha';
 import { RedisConnection } from './redis-connection.ts';
 
 describe('a connection to Redis', () => {
+  it('stops to wait for the reply to its login', async () => {
+    const stop = new AbortController();
+    await using server = createServer((socket) => socket.once('data', () => stop.abort('enough')));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const address = { host: '127.0.0.1', port, login: { user: 'app', password: 'secret' } };
+    const opening = RedisConnection.open(address, { timeoutMs: 60_000, signal: stop.signal });
+    expect(await opening.catch(String)).to.equal('enough');
+  });
+
   it('wakes all callers that wait for its replies', async () => {
     await using server = createServer((socket) => socket.once('data', () => socket.end('+OK\r\n')));
     await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -78,12 +78,20 @@ export class RedisConnection implements AsyncDisposable {
     const { user, password } = login;
     // Servers before Redis 6 know no names of users.
     const words = user === defaultUser ? [password] : [user, password];
+    const giveUp = (): void => void socket.destroy();
+    until.addEventListener('abort', giveUp);
     try {
       await connection.call('AUTH', ...words);
     } catch (error) {
       await connection[Symbol.asyncDispose]();
+      signal.throwIfAborted();
+      if (until.aborted) {
+        throw new RdbError('UNAVAILABLE', `${name} didn't answer the login within ${timeoutMs} ms`);
+      }
       if (!(error instanceof ReplyError)) throw error;
       throw new RdbError('UNAUTHENTICATED', `${name} refuses the login: ${error.message}`);
+    } finally {
+      until.removeEventListener('abort', giveUp);
     }
     return connection;
   }
