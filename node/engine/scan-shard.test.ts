@@ -114,6 +114,24 @@ describe('scan', function () {
     expect(count).to.equal(40);
   });
 
+  for (const valueBytes of [30_000, 150_000]) {
+    it(`counts pinned values of ${valueBytes} bytes for the length of a page`, () => {
+      const harness = makeHarness({ shards: 1 });
+      const keys = Array.from({ length: 40 }, (_, index) => `{a}${index}`);
+      for (const key of keys) runBytes(harness, frame('SETRANGE', key, `${valueBytes - 1}`, 'v'));
+      const options = { keysMax: 256, bytesMax: 100_000, withValues: true };
+      const found: string[] = [];
+      let cursor = 0n;
+      do {
+        const page = harness.engine.scan(0, cursor, options, 1_000_000, 1);
+        expect(page.entries.length).to.be.at.most(Math.max(1, options.bytesMax / valueBytes));
+        found.push(...page.entries.map(({ key }) => Buffer.from(key).toString()));
+        cursor = page.cursor;
+      } while (cursor !== 0n);
+      expect(found).to.have.members(keys);
+    });
+  }
+
   it('filters by a glob', () => {
     const harness = makeHarness({ shards: 1 });
     set(harness, 0, 300);

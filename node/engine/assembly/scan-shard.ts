@@ -84,6 +84,7 @@ function padded(bytes: u32): u32 {
 
 /**
  * Returns records of a database from `cursor` on, until there are `keysMax` of them or `bytesMax` in the window.
+ * Pinned values have at most `bytesMax` together, unless the page can't be divided.
  * Stores the next cursor in the thread (0: the end), and the number of records in `thread.length`.
  */
 export function scanShard(
@@ -135,6 +136,7 @@ function walkGroups(
   let position = startInDatabase(shard, cursor, thread.database);
   // Groups without a live key also count, because a shard can be full of expired keys.
   let work = (keysMax + GROUPS_BEYOND_KEYS) * GROUP_WORK;
+  let pinned: u64 = 0;
   while (position < end) {
     if (work < GROUP_WORK) return position;
     const cell = cellOfPosition(position);
@@ -150,7 +152,16 @@ function walkGroups(
     let next = endOfStep(table, hash);
     const before = thread.out;
     const scanned = thread.length;
-    while (!appendStep(thread, table, hash, next, form)) {
+    while (true) {
+      if (appendStep(thread, table, hash, next, form)) {
+        // The caller copies all pinned values of a page at once.
+        const total = form == SCAN_VALUES ? pinned + countPinnedBytes(thread, before) : pinned;
+        const isSmallest = thread.length == 1 || (before == window && halfOfStep(hash, next) < HASH_STEP);
+        if (total <= <u64>bytesMax || isSmallest) {
+          pinned = total;
+          break;
+        }
+      }
       dropPins(thread, before);
       thread.out = before;
       thread.length = scanned;
@@ -169,10 +180,14 @@ function walkGroups(
  * for the window. The smallest step that positions distinguish always fits.
  */
 export function halveStep(hash: u64, next: u64): u64 {
-  // A step over all hashes ends where it begins.
-  const half = next == hash ? <u64>1 << 63 : (next - hash) >> 1;
+  const half = halfOfStep(hash, next);
   if (half < HASH_STEP) unreachable();
   return hash + (half & ~(HASH_STEP - 1));
+}
+
+function halfOfStep(hash: u64, next: u64): u64 {
+  // A step over all hashes ends where it begins.
+  return next == hash ? <u64>1 << 63 : (next - hash) >> 1;
 }
 
 /** Returns the first hash behind the home group of `hash` in its table; 0 behind the last one. */
@@ -252,6 +267,18 @@ function appendRecord(thread: Thread, record: usize, form: i32): bool {
   thread.out += bytes;
   thread.length++;
   return true;
+}
+
+function countPinnedBytes(thread: Thread, from: usize): u64 {
+  let bytes: u64 = 0;
+  let at = from;
+  while (at < thread.out) {
+    const length = load<u32>(at, 4);
+    const isPinned = load<u32>(at, 24) != 0;
+    if (isPinned) bytes += length;
+    at += ENTRY_BYTES + padded(load<u32>(at) + (isPinned ? 0 : length));
+  }
+  return bytes;
 }
 
 function dropPins(thread: Thread, from: usize): void {
