@@ -6,6 +6,7 @@ import { ReplyError } from '../redis/reply-parser.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
 import { compareSamples } from './compare-samples.ts';
 import type { CutOver } from './cut-over.ts';
+import { ExpiringKeys } from './expiring-keys.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
 import { lagBytesMax, offsetPollMs, pauseMs } from './limits.ts';
@@ -36,13 +37,15 @@ export async function followServer(
   opened: ReplicationLink,
   options: FollowOptions,
 ): Promise<void> {
-  const { writer, report, cutOver } = options;
+  const { writer, report, cutOver, replaces } = options;
   await using link = opened;
   await using source = await RedisConnection.open(address, options);
   const progress = report.addSource(source.name);
-  await link.copyAll((reader) => importKeys(reader, { ...options, name: source.name }));
+  const expiring = new ExpiringKeys();
+  await link.copyAll((reader) => importKeys(reader, { ...options, name: source.name, expiring }));
   await using cluster = await writer.connectAgain();
-  const stream = new StreamWriter({ cluster, source, report });
+  const stream = new StreamWriter({ cluster, source, report, expiring, replaces });
+  stream.applied = link.applied ?? 0;
   progress.phase = 'following';
   const isEnding = new AbortController();
   const signal = AbortSignal.any([options.signal, isEnding.signal]);
@@ -70,8 +73,8 @@ async function applyCommands(
           `a master has executed ${command.words[0]}, which an import of several masters can't repeat: import again with --flush, while nobody flushes or moves slots`,
         );
       }
-      await stream.apply(command);
     }
+    await stream.apply(commands);
     link.applied = stream.applied;
   }
 }
@@ -81,10 +84,8 @@ async function measureLag(
   stream: StreamWriter,
   { progress, signal }: { readonly progress: SourceProgress; readonly signal: AbortSignal },
 ): Promise<void> {
-  for (let last = Number.POSITIVE_INFINITY; ; ) {
+  for (;;) {
     const offset = offsetIn(await source.call('INFO', 'replication'));
-    stream.lateUntil = last;
-    last = offset;
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
     await wait(offsetPollMs, undefined, { signal });
@@ -126,7 +127,6 @@ async function takeOver(options: TakeOver): Promise<void> {
     }
     await wait(offsetPollMs / 10, undefined, { signal });
   }
-  await stream.settle();
   progress.lagBytes = 0;
   progress.commands = stream.commands;
   progress.comparedKeys = await compareSamples(source, cluster);

@@ -2,6 +2,7 @@
 import { RdbError } from '../rdb-error.ts';
 import { type ByteReader, FormatError } from './byte-reader.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
+import type { ExpiringKeys } from './expiring-keys.ts';
 import type { ImportReport } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { databases } from './limits.ts';
@@ -14,6 +15,8 @@ export interface ImportKeysOptions {
   readonly replaces: boolean;
   /** Names the data in errors. */
   readonly name: string;
+  /** Gets the keys with an expiry, also those that have expired. */
+  readonly expiring?: ExpiringKeys;
 }
 
 /**
@@ -22,13 +25,14 @@ export interface ImportKeysOptions {
  */
 export async function importKeys(
   reader: ByteReader,
-  { writer, report, replaces, name }: ImportKeysOptions,
+  { writer, report, replaces, name, expiring }: ImportKeysOptions,
 ): Promise<void> {
   let latest: Buffer | undefined;
   try {
     await readRdb(reader, {
       onPart: (part) => {
         const { database, key, expireAtMs } = part;
+        expiring?.notePart(part);
         if (database >= databases) return undefined;
         if (expireAtMs !== undefined && expireAtMs <= Date.now()) return undefined;
         const isFirst = key !== latest;

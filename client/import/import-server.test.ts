@@ -205,6 +205,47 @@ describe('rdb import of a live server', function () {
     expect(String(await target.redis.call('GET', 'text'))).to.equal('hi');
   });
 
+  /** Imports a source whose only key "{q}a" has expired by now. Each later copy has the value "copied". */
+  async function importChanges(option: string, lines: readonly string[]) {
+    const expired = `\xfc\x01${'\0'.repeat(7)}\0\x04{q}a\x011`;
+    await using source = await FakeSource.start({
+      file: Buffer.from(`REDIS0009${expired}\xff${'\0'.repeat(8)}`, 'latin1'),
+      commands: lines.map((line) => line.split(' ')),
+      answer: ([name = '']) => (name === 'RANDOMKEY' ? undefined : answers[name]),
+    });
+    return await target.rdb(['import', source.url, '--cut-over', option]);
+  }
+
+  it('copies the keys of all commands that come after an expiry in the cluster', async () => {
+    const ran = await importChanges('--flush', [
+      ...['RPOPLPUSH {q}a {q}b', 'RPOPLPUSH {q}b {q}c'],
+      ...['SADD {s}a m', 'PEXPIREAT {s}a 1', 'SMOVE {s}a {s}b m'],
+      ...['SET replaced 1 PXAT 1', 'SET replaced 2 XX'],
+      ...['SET counter 1 PXAT 1', 'INCR counter'],
+      ...['SET renewed 1 PXAT 1', 'PEXPIREAT renewed 9999999999999'],
+      ...['SET {r}a 1 PXAT 1', 'RENAME {r}a {r}b'],
+    ]);
+    expect(ran.code, ran.err).to.equal(exitCodes.ok);
+    await target.redis.call('SELECT', 0);
+    for (const key of ['{q}b', '{q}c', '{s}b', 'replaced', 'counter', 'renewed', '{r}b']) {
+      expect(String(await target.redis.call('GET', key)), key).to.equal('copied');
+    }
+  });
+
+  it('replaces a key that the source creates later', async () => {
+    await target.redis.call('SELECT', 0);
+    await target.redis.call('SET', 'late', 'earlier');
+    await importChanges('--replace', ['APPEND late copied']);
+    expect(String(await target.redis.call('GET', 'late'))).to.equal('copied');
+  });
+
+  it('keeps the other keys with --replace if the source is flushed', async () => {
+    await target.redis.call('SET', 'kept', 1);
+    const ran = await importChanges('--replace', ['FLUSHALL']);
+    expect(await target.redis.call('EXISTS', 'kept')).to.equal(1);
+    expect(ran.err).to.contain('the source has executed FLUSHALL');
+  });
+
   it('ends the pause if a key is different', async () => {
     await using source = await FakeSource.start({
       ...{ file, commands: [['SET', 'place', 'other']] },

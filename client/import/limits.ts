@@ -34,8 +34,14 @@ export const pauseMs = 600_000;
 export const samplesPerDatabase = 200;
 /** Keys that expire earlier are not compared. It is longer than the difference between two clocks. */
 export const comparedLifetimeMs = 10_000;
-/** Keys in a page of SCAN. Their values are in memory at once. */
+/** Keys that are read together, such as a page of SCAN. Their values are in memory at once. */
 export const scannedKeys = 100;
+/** A key is copied again if it expires so soon after a command. This covers differences of clocks. */
+export const expiryMarginMs = 1_000;
+/** Size of a filter of keys. With 5 million keys, it also contains 1 % of all others. */
+export const keyFilterBytes = 8 * MiB;
+/** Copied keys that an import remembers for each master. It copies others again at their next command. */
+export const rememberedKeysMax = 100_000;
 
 /** How often an import looks for the first node of a cluster that has just started. */
 export const nodesPollMs = 50;

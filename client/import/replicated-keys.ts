@@ -20,26 +20,31 @@ const oneKey = new Set(
 /** Commands with two keys, which follow the name. They need both in one slot. */
 const twoKeys = new Set('RENAME RENAMENX SMOVE LMOVE RPOPLPUSH'.split(' '));
 
-/**
- * Commands that need a key which exists. Other commands replace it, or the source deletes it when it
- * expires.
- */
-const existingKey = new Set(
-  'EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST GETEX RENAME RENAMENX LSET XSETID XGROUP XCLAIM'.split(
-    ' ',
-  ),
-);
+const commandOf = (words: readonly Buffer[]): string => String(words[0]).toUpperCase();
 
-/** Whether the command has no right effect if the cluster lacks its key. */
-export const needsKey = (words: readonly Buffer[]): boolean =>
-  existingKey.has(String(words[0]).toUpperCase());
+/** Whether the effect of the command is the same for all earlier values of its keys. */
+export function overwritesKeys(words: readonly Buffer[]): boolean {
+  const command = commandOf(words);
+  if (command !== 'SET') return ['DEL', 'UNLINK', 'MSET', 'SETEX', 'PSETEX'].includes(command);
+  return words.slice(3).every((option) => /^([EP]X(AT)?|\d+)$/i.test(String(option)));
+}
+
+/** It must be true for each command in `oneKey` that can give its key an expiry. */
+export function canSetExpiry(words: readonly Buffer[]): boolean {
+  const command = commandOf(words);
+  return command === 'SET' ? words.length > 3 : /EXPIRE|[GS]ETEX/.test(command);
+}
+
+/** Whether the command can change or move the fields of a hash. */
+export const usesFields = (words: readonly Buffer[]): boolean =>
+  /^(H|RENAME)/.test(commandOf(words));
 
 /**
  * Whether the command of one master could cost the keys of others. A flush would delete them. After a key
  * has moved between masters, the `DEL` of the old one can arrive last.
  */
 export const harmsOtherMasters = (words: readonly Buffer[]): boolean =>
-  ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING'].includes(String(words[0]).toUpperCase());
+  ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING'].includes(commandOf(words));
 
 /** Commands that the port `any` splits. */
 const manyKeys = new Set('DEL UNLINK'.split(' '));

@@ -47,20 +47,16 @@ export async function decodeKey(
   return { key, parts, refused: refused?.reason };
 }
 
-/**
- * Reads keys at one moment, and returns the position in the replication stream that belongs to it.
- */
-export async function readKeysAndOffset(
+/** Reads a key, and returns the position in the replication stream that belongs to this moment. */
+export async function readKeyAndOffset(
   source: Pick<RedisConnection, 'call'>,
   database: number,
-  keys: readonly Buffer[],
-): Promise<{ readonly keys: readonly SourceKey[]; readonly offset: number }> {
+  key: Buffer,
+): Promise<SourceKey & { readonly offset: number }> {
   const commands: Words[] = [
     ['SELECT', database],
-    ...keys.flatMap((key): Words[] => [
-      ['DUMP', key],
-      ['PTTL', key],
-    ]),
+    ['DUMP', key],
+    ['PTTL', key],
     ['INFO', 'replication'],
   ];
   const queued = [['MULTI'], ...commands].map((words) => source.call(...words));
@@ -70,14 +66,9 @@ export async function readKeysAndOffset(
   if (error !== undefined) {
     throw new RdbError('INVALID', `the source can't send its keys: ${error.message}`);
   }
-  return {
-    keys: await Promise.all(
-      keys.map((key, index) =>
-        decodeKey({ database, key }, replies[1 + 2 * index] ?? null, replies[2 + 2 * index] ?? -1),
-      ),
-    ),
-    offset: offsetIn(replies.at(-1)),
-  };
+  const [, dumped = null, lifetimeMs = -1, information] = replies;
+  const offset = offsetIn(information);
+  return { ...(await decodeKey({ database, key }, dumped, lifetimeMs)), offset };
 }
 
 /**

@@ -1,25 +1,32 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Reply } from '../redis/reply-parser.ts';
+import { ExpiringKeys } from './expiring-keys.ts';
 import { ImportReport } from './import-report.ts';
-import { StreamWriter } from './stream-writer.ts';
+import { StreamWriter, type StreamWriterOptions } from './stream-writer.ts';
 
 /** The string "copied" as a reply of DUMP: type, length, text, and a footer. */
 const dumped = Buffer.from(`\0\x06copied\x0b\0${'\0'.repeat(8)}`, 'latin1');
 
 describe('commands of a live source', () => {
-  /** Applies commands, each with its position, and returns what the cluster gets. */
+  /**
+   * Applies commands, each with its position, and returns the writes that the cluster gets. Up to the
+   * position `lateUntil`, keys are about to expire there.
+   */
   async function apply(
     lateUntil: number,
     commands: readonly (readonly [number, string])[],
+    options: Partial<StreamWriterOptions> = {},
   ): Promise<readonly string[]> {
     const sent: string[] = [];
+    let isLate = false;
     const stream = new StreamWriter({
       cluster: {
         isFull: false,
         room: async () => undefined,
         settled: async () => undefined,
         send: (words, onReply) => {
+          if (words[0] === 'PTTL') return onReply(isLate ? 5 : 3_600_000);
           sent.push(
             words
               .map(String)
@@ -36,10 +43,11 @@ describe('commands of a live source', () => {
         },
       },
       report: new ImportReport(),
+      ...{ expiring: new ExpiringKeys(), replaces: false, ...options },
     });
-    stream.lateUntil = lateUntil;
     for (const [offset, command] of commands) {
-      await stream.apply({ offset, words: command.split(' ').map((word) => Buffer.from(word)) });
+      isLate = offset <= lateUntil;
+      await stream.apply([{ offset, words: command.split(' ').map((word) => Buffer.from(word)) }]);
     }
     return sent;
   }
@@ -52,6 +60,7 @@ describe('commands of a live source', () => {
     [700, 'PEXPIREAT session 1800000000000'],
   ] as const;
   const [first = '', extension = ''] = ['HINCRBY session visits 1', 'PEXPIREAT session TIME'];
+  const copy = ['DEL session', 'SET session copied PXAT TIME'];
 
   it('extend the life of keys', async () => {
     const sent = await apply(0, commands);
@@ -80,9 +89,37 @@ describe('commands of a live source', () => {
   });
 
   it('lead to a new copy if the key can have expired in the cluster before', async () => {
-    const sent = await apply(500, commands);
-    const copy = ['DEL session', 'SET session copied PXAT TIME'];
+    const expiring = new ExpiringKeys();
+    expiring.all.add(Buffer.from('session'));
+    const sent = await apply(500, commands, { expiring });
     expect(sent).to.deep.equal([first, ...copy, first, extension]);
+  });
+
+  it('lead to a new copy if a field can have expired', async () => {
+    const expiring = new ExpiringKeys();
+    expiring.notePart({
+      ...{ database: 0, key: Buffer.from('session'), expireAtMs: undefined },
+      ...{ type: 'hash', elements: ['visits', '1'].map((text) => Buffer.from(text)) },
+      fieldExpiries: new Map([[0, 1]]),
+    });
+    expect(await apply(0, [[100, first]], { expiring })).to.deep.equal(copy);
+  });
+
+  it('lead to only one copy of a key that they replace', async () => {
+    expect(await apply(0, commands, { replaces: true })).to.deep.equal([...copy, first, extension]);
+  });
+
+  it('are not repeated on a newer copy that the import has forgotten', async () => {
+    const sent = await apply(
+      0,
+      [
+        [100, 'COPY other session'],
+        [300, first],
+        [600, first],
+      ],
+      { keysMax: 0 },
+    );
+    expect(sent).to.deep.equal([...copy, ...copy, first]);
   });
 
   it('lead to a new copy in the database to which they take a key', async () => {

@@ -1,154 +1,246 @@
 /**
- * Applies the commands of a live source to a cluster, in their order. Commands that the cluster can't
- * execute are replaced by new copies of their keys. Such a copy is newer than the command. So further
- * commands about the key are left out until the stream reaches the moment of the copy.
+ * Applies the commands of a live source to a cluster, in their order.
  *
- * During a long copy, keys can expire in the cluster although the source has extended their time since.
- * So late commands that need their key also lead to a new copy.
+ * A command only has the right effect if it finds its keys as it found them at the source. In any doubt,
+ * all its keys are *stale*, and the source sends them again. These are the reasons for doubt:
+ *
+ * - The cluster can't execute the command.
+ * - A key or a field can have expired, because the cluster executes the command later than the source.
+ * - A key can have a value from before the import.
+ * - Another key of the command is stale, or has a newer copy.
+ *
+ * A copy is newer than the command. So further commands about the key are left out until the stream
+ * reaches the moment of the copy.
  */
+import { unreachable } from '@r-db/proto/unreachable.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { Words } from '../redis/command-buffer.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
-import { ReplyError } from '../redis/reply-parser.ts';
+import { type Reply, ReplyError } from '../redis/reply-parser.ts';
+import type { ExpiringKeys } from './expiring-keys.ts';
 import type { ImportReport } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
-import { needsKey, planExecution } from './replicated-keys.ts';
+import { expiryMarginMs, rememberedKeysMax, scannedKeys } from './limits.ts';
+import { canSetExpiry, overwritesKeys, planExecution, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
-import { keysOf, readKeysAndOffset } from './source-keys.ts';
-
-interface CopiedKey {
-  readonly database: number;
-  readonly key: Buffer;
-  /** The copy contains all commands up to this position. */
-  readonly offset: number;
-}
+import { keysOf, readKeyAndOffset } from './source-keys.ts';
 
 export interface StreamWriterOptions {
   /** A connection to the port `any`, which executes commands on all keys. */
   readonly cluster: Pick<RedisConnection, 'isFull' | 'room' | 'send' | 'settled'>;
   readonly source: Pick<RedisConnection, 'call'>;
   readonly report: ImportReport;
+  /** It must already contain the keys of the first copy. */
+  readonly expiring: ExpiringKeys;
+  /** The cluster can have keys from before the import. */
+  readonly replaces: boolean;
+  /** Default: `rememberedKeysMax`. */
+  readonly keysMax?: number;
 }
 
 export class StreamWriter {
-  readonly #cluster: StreamWriterOptions['cluster'];
-  readonly #source: StreamWriterOptions['source'];
-  readonly #report: ImportReport;
-  readonly #copied = new Map<string, CopiedKey>();
+  readonly #options: StreamWriterOptions;
+  readonly #stale = new Set<string>();
+  /** The copy of each key contains all commands up to this position. */
+  readonly #copied = new Map<string, number>();
+  /** Up to this position, any key can have a newer copy that `#copied` has dropped. */
+  #forgottenUntil = -1;
   #database = 0;
   #failure: RdbError | undefined;
-  /** Position behind the last command that was passed to `apply`. */
-  #sent = 0;
-  #answered = 0;
-  #unanswered = 0;
-  /**
-   * The source has executed the commands up to this position so long ago that their keys can have expired
-   * in the cluster.
-   */
-  lateUntil = Number.POSITIVE_INFINITY;
+  /** The cluster has all commands of the source up to this position. */
+  applied = 0;
   /** Number of commands that the cluster has executed. */
   commands = 0;
 
-  constructor({ cluster, source, report }: StreamWriterOptions) {
-    this.#cluster = cluster;
-    this.#source = source;
-    this.#report = report;
+  constructor(options: StreamWriterOptions) {
+    this.#options = options;
   }
 
-  /** The cluster has all commands of the source up to this position. */
-  get applied(): number {
-    return this.#unanswered === 0 ? this.#sent : this.#answered;
+  /**
+   * Resolves when the cluster has the effects of the commands. Calls must not overlap. Rejects if the
+   * cluster or a connection has failed, or if the cluster refuses a command.
+   */
+  async apply(commands: readonly ReplicatedCommand[]): Promise<void> {
+    const { cluster } = this.#options;
+    for (const command of commands) {
+      if (cluster.isFull) await cluster.room();
+      await this.#applyCommand(command);
+    }
+    // Only the replies show all stale keys.
+    await this.#waitForReplies();
+    const stale = [...this.#stale];
+    this.#stale.clear();
+    for (let index = 0; index < stale.length; index += scannedKeys) {
+      if (cluster.isFull) await cluster.room();
+      await Promise.all(stale.slice(index, index + scannedKeys).map((name) => this.#copyKey(name)));
+    }
+    await this.#waitForReplies();
+    this.applied = commands.at(-1)?.offset ?? this.applied;
+    this.#forgetCopies();
   }
 
-  /** Rejects if the cluster or a connection has failed, or if the cluster refuses a command. */
-  async apply({ words, offset }: ReplicatedCommand): Promise<void> {
-    if (this.#cluster.isFull) await this.#cluster.room();
-    if (this.#failure !== undefined) throw this.#failure;
-    this.#forgetCopies(offset);
+  async #applyCommand(command: ReplicatedCommand): Promise<void> {
+    const { words, offset } = command;
     const execution = planExecution(words, this.#database);
-    if (execution.kind === 'select') {
-      this.#database = execution.database;
-      this.#send(words, offset);
-    } else if (execution.kind === 'flush') {
-      this.#send(words, offset);
-      for (const { database, key } of [...this.#copied.values()]) await this.#copy(database, [key]);
-    } else if (execution.kind === 'execute') {
-      const copied = execution.keys.filter((key) => this.#copied.has(nameOf(this.#database, key)));
-      const isInDanger = offset <= this.lateUntil && needsKey(words);
-      if (copied.length === 0 && !isInDanger) this.#send(words, offset);
-      else if (copied.length < execution.keys.length) {
-        await this.#copy(this.#database, execution.keys);
-      }
-    } else if (execution.kind === 'transfer') {
-      for (const { database, key } of execution.changed) await this.#copy(database, [key]);
-    } else if (execution.kind === 'copy') await this.#copyKeysOf(words);
-    this.#sent = offset;
-  }
-
-  /** Waits for the answers to all commands. Rejects like `apply`. */
-  async settle(): Promise<void> {
-    await this.#cluster.settled();
-    if (this.#failure !== undefined) throw this.#failure;
-  }
-
-  #send(words: Words, offset = this.#sent): void {
-    this.#unanswered++;
-    this.#cluster.send(words, (reply) => {
-      this.#unanswered--;
-      this.commands++;
-      this.#answered = offset;
-      if (reply instanceof RdbError) this.#failure ??= reply;
-      else if (reply instanceof ReplyError) {
-        const [name = '', key = ''] = words;
-        this.#failure ??= new RdbError(
-          'INVALID',
-          `the cluster refuses ${name} of the key "${key}", which the source has executed: ${reply.message}`,
+    switch (execution.kind) {
+      case 'ignore':
+        return;
+      case 'select':
+        this.#database = execution.database;
+        return this.#send(words);
+      case 'flush':
+        if (this.#options.replaces) {
+          throw new RdbError(
+            'INVALID',
+            `the source has executed ${words[0]}, which would delete the keys that --replace keeps: import again, while nobody flushes`,
+          );
+        }
+        for (const name of this.#copied.keys()) {
+          if (this.#hasInCopy(name, offset)) this.#stale.add(name);
+        }
+        return this.#send(words);
+      case 'execute':
+        return this.#repeatCommand(command, execution.keys);
+      case 'transfer':
+        return this.#markStale(
+          execution.changed.map(({ database, key }) => nameOf(database, key)),
+          offset,
         );
-      }
+      case 'copy':
+        return this.#markStale(this.#namesOf(await this.#askForKeys(words)), offset);
+      default:
+        unreachable(execution);
+    }
+  }
+
+  #repeatCommand(command: ReplicatedCommand, keys: readonly Buffer[]): void {
+    const { words, offset } = command;
+    const { expiring, replaces } = this.#options;
+    const names = this.#namesOf(keys);
+    const overwrites = overwritesKeys(words);
+    const isUnknown = (name: string): boolean =>
+      this.#stale.has(name) || (replaces && !overwrites && !this.#copied.has(name));
+    if (
+      offset <= this.#forgottenUntil ||
+      names.some((name) => isUnknown(name) || this.#hasInCopy(name, offset)) ||
+      (usesFields(words) && keys.some((key) => expiring.withFields.canHave(key)))
+    ) {
+      this.#markStale(names, offset);
+      return;
+    }
+    const checked = overwrites ? [] : keys.filter((key) => expiring.all.canHave(key));
+    // One key can pass its expiry to the other one.
+    if (checked.length > 0 || canSetExpiry(words)) for (const key of keys) expiring.all.add(key);
+    this.#sendChecked(command, names, checked);
+  }
+
+  /** Sends a command. Its keys become stale unless all of `checked` have lived until its reply. */
+  #sendChecked(
+    { words, offset }: ReplicatedCommand,
+    names: readonly string[],
+    checked: readonly Buffer[],
+  ): void {
+    const { cluster } = this.#options;
+    const sentMs = performance.now();
+    let lifetimeMs = Number.POSITIVE_INFINITY;
+    for (const key of checked) {
+      cluster.send(['PTTL', key], (reply) => {
+        // A missing key has -2, and an error proves no lifetime either.
+        if (reply !== -1) lifetimeMs = Math.min(lifetimeMs, typeof reply === 'number' ? reply : 0);
+      });
+    }
+    cluster.send(words, (reply) => {
+      const isInDoubt =
+        lifetimeMs < performance.now() - sentMs + expiryMarginMs ||
+        names.some((name) => this.#stale.has(name));
+      if (isInDoubt) this.#markStale(names, offset);
+      if (!isInDoubt || !isAboutValue(reply)) this.#judgeReply(words, reply);
     });
   }
 
-  async #copyKeysOf(words: readonly Buffer[]): Promise<void> {
-    const name = String(words[0]).toUpperCase();
-    let keys: readonly Buffer[];
+  #markStale(names: readonly string[], offset: number): void {
+    if (names.every((name) => this.#hasInCopy(name, offset))) return;
+    // Copies of the same moment let the next commands run again.
+    for (const name of names) this.#stale.add(name);
+  }
+
+  /** Whether the last copy of the key contains the command at this position. */
+  #hasInCopy(name: string, offset: number): boolean {
+    return offset <= (this.#copied.get(name) ?? -1);
+  }
+
+  #namesOf(keys: readonly Buffer[]): readonly string[] {
+    return keys.map((key) => nameOf(this.#database, key));
+  }
+
+  #send(words: Words): void {
+    this.#options.cluster.send(words, (reply) => this.#judgeReply(words, reply));
+  }
+
+  #judgeReply([name = '', key = '']: Words, reply: Reply | RdbError): void {
+    this.commands++;
+    if (reply instanceof RdbError) this.#failure ??= reply;
+    else if (reply instanceof ReplyError) {
+      this.#failure ??= new RdbError(
+        'INVALID',
+        `the cluster refuses ${name} of the key "${key}", which the source has executed: ${reply.message}`,
+      );
+    }
+  }
+
+  async #waitForReplies(): Promise<void> {
+    await this.#options.cluster.settled();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #askForKeys(words: readonly Buffer[]): Promise<readonly Buffer[]> {
     try {
-      keys = await keysOf(this.#source, words);
+      return await keysOf(this.#options.source, words);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
+      const name = String(words[0]).toUpperCase();
       if (name === 'FUNCTION') {
-        this.#report.addProblem('a library of functions (FCALL)');
-        return;
+        this.#options.report.addProblem('a library of functions (FCALL)');
+        return [];
       }
       throw new RdbError(
         'INVALID',
         `the source has executed ${name}, which an import can't repeat: ${error.message}`,
       );
     }
-    await this.#copy(this.#database, keys);
   }
 
-  async #copy(database: number, keys: readonly Buffer[]): Promise<void> {
-    const copy = await readKeysAndOffset(this.#source, database, keys);
+  async #copyKey(name: string): Promise<void> {
+    const { source, report, expiring } = this.#options;
+    const database = Number.parseInt(name, 10);
+    const key = Buffer.from(name.slice(name.indexOf(':') + 1), 'latin1');
+    const { parts, refused, offset } = await readKeyAndOffset(source, database, key);
+    if (refused !== undefined) report.addProblem(refused, key);
     if (database !== this.#database) this.#send(['SELECT', database]);
-    for (const { key, parts, refused } of copy.keys) {
-      if (refused !== undefined) this.#report.addProblem(refused, key);
-      this.#send(['DEL', key]);
-      for (const part of parts) for (const words of commandsOf(part, false)) this.#send(words);
-      const name = nameOf(database, key);
-      // The oldest copy stays the first one.
-      this.#copied.delete(name);
-      this.#copied.set(name, { database, key, offset: copy.offset });
+    this.#send(['DEL', key]);
+    for (const part of parts) {
+      expiring.notePart(part);
+      for (const words of commandsOf(part, false)) this.#send(words);
     }
     if (database !== this.#database) this.#send(['SELECT', this.#database]);
+    // The oldest copy stays the first one.
+    this.#copied.delete(name);
+    this.#copied.set(name, offset);
   }
 
-  /** Copies before this position are in line with the stream. */
-  #forgetCopies(offset: number): void {
-    for (const [name, copy] of this.#copied) {
-      if (copy.offset >= offset) return;
+  /** With `replaces`, old copies stay, because they show that the earlier value of a key is gone. */
+  #forgetCopies(): void {
+    const { replaces, keysMax = rememberedKeysMax } = this.#options;
+    for (const [name, offset] of this.#copied) {
+      if (this.#copied.size <= keysMax && (replaces || offset > this.applied)) return;
       this.#copied.delete(name);
+      this.#forgottenUntil = Math.max(this.#forgottenUntil, offset);
     }
   }
 }
 
 const nameOf = (database: number, key: Buffer): string => `${database}:${key.toString('latin1')}`;
+
+/** Whether a wrong value can cause this error. Other errors concern the cluster. */
+const isAboutValue = (reply: Reply | RdbError): boolean =>
+  reply instanceof ReplyError && /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP) /.test(reply.message);
