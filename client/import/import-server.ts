@@ -13,12 +13,19 @@ export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver' | 'ha
   readonly cutOver: Promise<void>;
 }
 
+export interface Master extends RedisAddress {
+  /** In a Redis Cluster, this text has the owners of all slots when the master was found. */
+  readonly slotOwners?: string;
+}
+
+type ConnectOptions = Pick<FollowOptions, 'timeoutMs' | 'signal'>;
+
 /**
  * Resolves when the cluster has taken over from all servers. Hosted services that accept no replicas are
  * copied without later changes. Rejects with RdbError; then the source accepts writes again.
  */
 export async function importMasters(
-  masters: readonly RedisAddress[],
+  masters: readonly Master[],
   options: ServerImportOptions,
 ): Promise<void> {
   const cutOver = new CutOver(options.cutOver, masters.length);
@@ -32,8 +39,30 @@ export async function importMasters(
       ),
     ),
   );
+  if (!signal.aborted) {
+    await requireSameOwners(masters, options).catch((error: unknown) => failure.abort(error));
+  }
   await cutOver.end(!signal.aborted, options.timeoutMs);
   signal.throwIfAborted();
+}
+
+/**
+ * A key that moves away looks like a deleted key, and the import might not follow its new master. Each
+ * master is asked, because the others learn of a move later.
+ */
+async function requireSameOwners(
+  masters: readonly Master[],
+  options: ConnectOptions,
+): Promise<void> {
+  for (const master of masters) {
+    if (master.slotOwners === undefined) continue;
+    const [found] = await findMasters(master, options);
+    if (found?.slotOwners === master.slotOwners) continue;
+    throw new RdbError(
+      'INVALID',
+      'slots of the source have moved to another master, so keys can be missing: import again with --flush, while nobody moves slots',
+    );
+  }
 }
 
 async function importMaster(master: RedisAddress, options: FollowOptions): Promise<void> {
@@ -54,27 +83,37 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
 
 /**
  * Returns all masters of the Redis Cluster to which the server belongs, or only this server. Rejects with
- * RdbError if that is a replica.
+ * RdbError if that is a replica, or if it is moving a slot.
  */
 export async function findMasters(
   address: RedisAddress,
-  options: Pick<FollowOptions, 'timeoutMs' | 'signal'>,
-): Promise<readonly RedisAddress[]> {
+  options: ConnectOptions,
+): Promise<readonly Master[]> {
   await using source = await RedisConnection.open(address, options);
   const information = String(await ask(source, 'INFO', 'cluster'));
   if (!/^cluster_enabled:1/m.test(information)) {
     requireMaster(await ask(source, 'INFO', 'replication'));
     return [address];
   }
+  const [, moving] = /\[(\d+)-[<>]-/.exec(String(await ask(source, 'CLUSTER', 'NODES'))) ?? [];
+  if (moving !== undefined) {
+    throw new RdbError(
+      'INVALID',
+      `${source.name} is moving the slot ${moving}, so keys can be missing: finish the move, and import again with --flush`,
+    );
+  }
   const ranges = (await ask(source, 'CLUSTER', 'SLOTS')) as readonly (readonly Reply[])[];
   const masters = new Map<string, RedisAddress>();
-  for (const [, , master] of ranges) {
-    const [host, port] = master as readonly Reply[];
+  const owners: string[] = [];
+  for (const [first, last, master] of ranges) {
+    const [host, port, id] = master as readonly Reply[];
+    owners.push(`${first}-${last} ${id}`);
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };
     masters.set(`${found.host}:${found.port}`, found);
   }
-  return [...masters.values()];
+  const slotOwners = owners.sort().join();
+  return [...masters.values()].map((master) => ({ ...master, slotOwners }));
 }
 
 async function ask(source: RedisConnection, ...words: readonly string[]): Promise<Reply> {

@@ -26,16 +26,17 @@ describe('an import of several masters', function () {
       lifetimeMs = -1,
     }: { masters?: readonly FakeSource[]; lifetimeMs?: number } = {},
   ): Promise<FakeSource> => {
-    const slots = masters.map(({ url }) => {
-      const { hostname, port } = new URL(url);
-      return `*3\r\n:0\r\n:1\r\n*2\r\n${bulk(hostname)}:${port}\r\n`;
-    });
-    const answers: Readonly<Record<string, string>> = {
+    const slots = () =>
+      masters.map(({ url }) => {
+        const { hostname, port } = new URL(url);
+        return `*3\r\n:0\r\n:1\r\n*2\r\n${bulk(hostname)}:${port}\r\n`;
+      });
+    const answers = (): Readonly<Record<string, string>> => ({
       ...{ DUMP: dumpOf(text), PTTL: `:${lifetimeMs}\r\n`, RANDOMKEY: bulk('key') },
-      CLUSTER: `*${slots.length}\r\n${slots.join('')}`,
-    };
+      CLUSTER: `*${masters.length}\r\n${slots().join('')}`,
+    });
     const answer = ([name = '', section]: readonly string[]): string | undefined =>
-      section === 'cluster' ? bulk('cluster_enabled:1') : answers[name];
+      section === 'cluster' ? bulk('cluster_enabled:1') : answers()[name];
     return FakeSource.start({ file, commands: [['SET', 'key', text]], answer });
   };
 
@@ -44,9 +45,11 @@ describe('an import of several masters', function () {
     lifetimeMs = -1,
   ): Promise<readonly (readonly string[])[]> {
     await using target = await start('equal');
-    await using one = await start('equal');
-    await using other = await start(content, { lifetimeMs });
-    await using entry = await start('', { masters: [one, other] });
+    const all: FakeSource[] = [];
+    await using one = await start('equal', { masters: all });
+    await using other = await start(content, { masters: all, lifetimeMs });
+    await using entry = await start('', { masters: all });
+    all.push(one, other);
     const open = (source: FakeSource) => {
       const { hostname: host, port } = new URL(source.url);
       return { host, port: Number(port) };
@@ -115,6 +118,41 @@ describe('an import of several masters', function () {
     const commands = ['CLIENT PAUSE 600000 WRITE', 'CLIENT UNPAUSE'];
     expect(await pausesOf('other')).to.deep.equal([commands, commands]);
   });
+
+  for (const [moved, message] of [
+    ['a slot', 'slots of the source have moved'],
+    ['a part of a slot', 'is moving the slot 1'],
+  ] as const) {
+    it(`fails if ${moved} has moved to a master that it doesn't follow`, async () => {
+      await using target = await start('equal');
+      let hasMoved = false;
+      const addressOf = ({ url }: FakeSource) => ({
+        host: '127.0.0.1',
+        port: Number(new URL(url).port),
+      });
+      const range = (slot: number, id: string): string =>
+        `*3\r\n:${slot}\r\n:${slot}\r\n*3\r\n${bulk('')}:${addressOf(source).port}\r\n${bulk(id)}`;
+      const answer = ([, word = '']: readonly string[]): string | undefined =>
+        ({
+          cluster: bulk('cluster_enabled:1'),
+          SLOTS: `*2\r\n${range(0, 'old')}${range(1, hasMoved && moved === 'a slot' ? 'new' : 'old')}`,
+          NODES: bulk(hasMoved && moved !== 'a slot' ? 'old myself 0-1 [1->-new]' : ''),
+        })[word];
+      await using source = await FakeSource.start({ file, commands: [['DEL', 'key']], answer });
+      const options = { report: new ImportReport(), replaces: false, timeoutMs: 10_000, signal };
+      const writer = {
+        ...{ write: async () => undefined, settle: async () => undefined },
+        connectAgain: () => RedisConnection.open(addressOf(target), options),
+      } as unknown as ClusterWriter;
+      const masters = await findMasters(addressOf(source), options);
+      hasMoved = true;
+      const failure = await importMasters(masters, {
+        ...{ ...options, writer, cutOver: Promise.resolve() },
+      }).catch((error: Error) => error);
+      expect(String(failure)).to.contain(message);
+      expect(source.received.at(-1)).to.equal('CLIENT UNPAUSE');
+    });
+  }
 
   for (const command of [['FLUSHALL'], ['FLUSHDB'], ['RESTORE-ASKING', 'key', '0', 'value']]) {
     it(`stops at ${command[0]}, which would cost keys of other masters`, async () => {
