@@ -8,7 +8,7 @@ import { importKeys } from '../import/import-keys.ts';
 import { ImportReport } from '../import/import-report.ts';
 import { findMasters, importMasters } from '../import/import-server.ts';
 import { pauseMs, progressMs } from '../import/limits.ts';
-import { versionOf } from '../import/rdb-file.ts';
+import { hasFurtherData, laterWrites, versionOf } from '../import/rdb-file.ts';
 import { serveProgress, summarizeProgress, waitForOrder } from '../import/serve-progress.ts';
 import { isSourceAddress, parseSourceAddress } from '../import/source-address.ts';
 import type { TlsOptions } from '../login.ts';
@@ -80,6 +80,7 @@ async function importFile(file: string, { client, context, report }: Import): Pr
   });
   await using writer = await openWriter(client, context, report);
   await importKeys(reader, { writer, report, replaces: context.args.flag('replace'), name });
+  if (await hasFurtherData(reader)) report.addProblem(laterWrites);
 }
 
 async function importLive(url: string, { client, context, report }: Import): Promise<void> {

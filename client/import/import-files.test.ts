@@ -104,6 +104,24 @@ describe('rdb import of a file', function () {
     }
   });
 
+  it('fails for an append-only file, whose later writes are missing', async () => {
+    const run = (property: string, rest: string) => {
+      const chunks = [`REDIS0009${property}\0\x01k\x03old\xff${'\0'.repeat(8)}`, rest];
+      return rdb(
+        ['import', '-', '--flush'],
+        chunks.map((text) => Buffer.from(text, 'latin1')),
+      );
+    };
+    const whole = await run('', '*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n');
+    const base = await run('\xfa\x08aof-base\xc0\x01', '');
+    for (const { code, err } of [whole, base]) {
+      expect(err).to.contain('append-only file');
+      expect(code).to.equal(exitCodes.failed);
+    }
+    const withEndMark = await run('\xfa\x08aof-base\xc0\0', '5e'.repeat(20));
+    expect(withEndMark.code).to.equal(exitCodes.ok);
+  });
+
   it('names the position of damage, and wrong arguments', async () => {
     const cut = await rdb(['import', '-', '--flush'], [file62.subarray(0, 60_000)]);
     expect(cut.err).to.match(/standard input is damaged at byte \d+: .* ends at byte 60000/);

@@ -45,6 +45,10 @@ const checksumVersion = 5;
 /** Versions from this one on belong to Valkey. */
 const valkeyVersion = 80;
 
+/** The problem of an append-only file, which only begins with the format of RDB files. */
+export const laterWrites =
+  'the writes behind the snapshot of an append-only file: run SAVE, and import dump.rdb with --flush';
+
 /** Reads everything up to the checksum. Throws FormatError if the data is damaged or ends early. */
 export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<void> {
   reader.restartChecksum();
@@ -75,10 +79,11 @@ export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<
       case opcodes.slotInfo:
         await skipNumbers(reader, 3);
         break;
-      case opcodes.information:
-        await readLongString(reader);
-        await readLongString(reader);
+      case opcodes.information: {
+        const property = `${await readLongString(reader)}=${await readLongString(reader)}`;
+        if (property === 'aof-base=1') handler.onRefusedData(laterWrites);
         break;
+      }
       case opcodes.idleTime:
         await readLength(reader);
         break;
@@ -106,6 +111,16 @@ export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<
       }
     }
   }
+}
+
+/** Whether data follows the checksum. `redis-cli --rdb -` leaves an end mark there, which is no data. */
+export async function hasFurtherData(reader: ByteReader): Promise<boolean> {
+  let rest = '';
+  for await (const chunk of reader.remaining()) {
+    rest += chunk.toString('latin1');
+    if (!/^[0-9a-f]{0,40}$/.test(rest)) return true;
+  }
+  return false;
 }
 
 /** Returns the version in the header, and reads nothing. Throws FormatError if this is no RDB file. */
