@@ -66,29 +66,58 @@ async function isEqual(
   if (part === undefined) return true;
   // It can expire in the cluster before it is read there.
   if (Number(lifetimeMs) >= 0 && Number(lifetimeMs) < comparedLifetimeMs) return true;
+  const ending = findEndingFields(expected);
+  if (2 * ending.size === expected.parts.flatMap(({ elements }) => elements).length) return true;
   const found = await cluster.call('DUMP', key).catch((error: unknown) => {
     if (error instanceof ReplyError) return error;
     throw error;
   });
   if (part.type === 'stream' || found instanceof ReplyError) {
-    return await hasEqualSize(key, sizeCommands[part.type], { source, cluster });
+    return await hasEqualSize(key, sizeCommands[part.type], {
+      source,
+      cluster,
+      tolerance: ending.size,
+    });
   }
   const copy = await decodeKey({ database, key }, found, await cluster.call('PTTL', key));
   const isExpiring = (one: SourceKey): boolean => one.parts[0]?.expireAtMs !== undefined;
-  return isExpiring(copy) === isExpiring(expected) && contentOf(copy) === contentOf(expected);
+  return (
+    isExpiring(copy) === isExpiring(expected) &&
+    contentOf(copy, ending) === contentOf(expected, ending)
+  );
+}
+
+/** Returns the fields of a hash that expire soon or have expired. A paused source doesn't remove them. */
+function findEndingFields({ parts }: SourceKey): ReadonlySet<string | undefined> {
+  const untilMs = Date.now() + comparedLifetimeMs;
+  return new Set(
+    parts.flatMap(({ elements, fieldExpiries = [] }) =>
+      [...fieldExpiries]
+        .filter(([, expireAtMs]) => expireAtMs < untilMs)
+        .map(([index]) => elements[index]?.toString('latin1')),
+    ),
+  );
 }
 
 async function hasEqualSize(
   key: Buffer,
   command: string,
-  { source, cluster }: { readonly source: RedisConnection; readonly cluster: RedisConnection },
+  {
+    source,
+    cluster,
+    tolerance,
+  }: {
+    readonly source: RedisConnection;
+    readonly cluster: RedisConnection;
+    readonly tolerance: number;
+  },
 ): Promise<boolean> {
   const sizes: Reply[] = await Promise.all([source, cluster].map((one) => one.call(command, key)));
-  return sizes[0] === sizes[1];
+  return Math.abs(Number(sizes[0]) - Number(sizes[1])) <= tolerance;
 }
 
 /** Returns a text that is equal for equal values, whatever the order of their elements is. */
-function contentOf({ parts }: SourceKey): string {
+function contentOf({ parts }: SourceKey, ignoredFields: ReadonlySet<string | undefined>): string {
   const type = parts[0]?.type;
   const texts = parts.flatMap(({ elements }) => elements.map((one) => one.toString('latin1')));
   if (type === 'set') texts.sort();
@@ -96,6 +125,7 @@ function contentOf({ parts }: SourceKey): string {
   const pairs: [string, string | number][] = [];
   for (let index = 0; index + 1 < texts.length; index += 2) {
     const [name = '', value = ''] = texts.slice(index, index + 2);
+    if (ignoredFields.has(name)) continue;
     pairs.push([name, type === 'hash' ? value : Number(value.replace('inf', 'Infinity'))]);
   }
   return JSON.stringify([type, pairs.sort(([a], [b]) => (a < b ? -1 : 1))]);
