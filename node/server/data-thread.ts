@@ -274,7 +274,10 @@ class DataThread {
       lock: async (path) => (await import('../persistence/volume-lock.ts')).lockFolder(path),
       onWarning: (message) => this.#log.error({}, message),
       onDiskChange: (problem) => this.#row?.set('diskFailing', problem === undefined ? 0 : 1),
-      onLoading: (copies) => this.#row?.set('copiesLoading', copies),
+      onLoading: (copies) => {
+        this.#row?.set('copiesLoading', copies);
+        if (copies > 0) this.#log.info({ copies }, 'loading copies from the volume');
+      },
       onUnsynced: (sinceMs) => this.#row?.set('unsyncedSinceMs', sinceMs ?? 0),
       onFailure: endThread,
     });

@@ -64,6 +64,7 @@ describe('shards with stored copies', () => {
       world.offsetMs += limits.failoverSettledMs;
       await world.settle();
       expect(world.eventReasons()).not.to.include('ShardsReset');
+      expect(messageOf('Failover')).to.contain('are loaded from volumes');
     });
   }
 

@@ -2,7 +2,9 @@
  * Reports each failover and each loss of data once, and removes the annotation
  * rdb.dev/accept-data-loss after its use.
  */
+
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { recoveryCause } from '@r-db/proto/choose-copy.ts';
 import { tryWrite } from '../apply-object.ts';
 import { namesText, rangesText } from '../condition-format.ts';
 import { annotationOf } from '../kubernetes-objects.ts';
@@ -100,6 +102,9 @@ export async function reportFailovers(context: Context): Promise<void> {
 }
 
 function failoverText({ observed }: Context, { failover, shards }: FailoverGroup): string {
+  if (failover.cause === recoveryCause) {
+    return `Shards ${rangesText(shards)} had no running copy, and are loaded from volumes (${recoveryCause})`;
+  }
   const heirs = new Map<string, number>();
   for (const shard of shards) {
     const leader = observed.shards.get(shard)?.content?.leader?.node;
