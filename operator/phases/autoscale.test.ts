@@ -63,6 +63,17 @@ describe('autoscaling', () => {
     expect(scalingEvents()).to.deep.equal(['AddingNodes', 'RemovingNodes']);
   });
 
+  it('adds and removes a node in each zone, if each zone holds all data', async () => {
+    world.create({ shards: 12, replicationFactor: 3, autoscaling });
+    await world.settle();
+    await passMinutes(15, 2.1);
+    expect(world.cluster.status).to.include({ nodes: 6, targetNodes: 6 });
+    await passMinutes(20, 1.7);
+    expect(world.cluster.status).to.include({ nodes: 6, targetNodes: 6 });
+    await passMinutes(20, 1);
+    expect(world.cluster.status).to.include({ nodes: 3, targetNodes: 3 });
+  });
+
   it('neither loses nor repeats a decision if the operator restarts', async () => {
     world.create({ shards: 12, autoscaling });
     await world.settle();

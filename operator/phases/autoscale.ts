@@ -9,6 +9,8 @@ import { isRunning } from '../jobs/job-state.ts';
 import { keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
+import { toPlanNodes } from '../plan/current-assignments.ts';
+import { countSharedPlaces } from '../plan/fullest-node.ts';
 import { sampleOf } from '../plan/load-history.ts';
 import {
   type NodeCountDecision,
@@ -92,6 +94,7 @@ function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDe
   const budgetBytes = Math.min(...budgets);
   return planNodeCount({
     ...{ targets, nodes, isChanging, history, budgetBytes, shards, replicationFactor },
+    sharedPlaces: countSharedPlaces(toPlanNodes(observed)),
   });
 }
 

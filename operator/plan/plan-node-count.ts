@@ -5,6 +5,7 @@
  * below 75 % of the target. So the number changes its direction only after a real change of the load.
  */
 import { limits } from '../limits.ts';
+import { type CopyLayout, copiesOfFullestNode } from './fullest-node.ts';
 import {
   coveredMs,
   cpuAverages,
@@ -23,7 +24,7 @@ export interface ScalingTargets {
   readonly scaleInDelaySeconds: number;
 }
 
-export interface NodeCountInput {
+export interface NodeCountInput extends CopyLayout {
   readonly targets: ScalingTargets;
   /** The wanted number of nodes until now. */
   readonly nodes: number;
@@ -32,8 +33,6 @@ export interface NodeCountInput {
   readonly history: LoadHistory;
   /** Memory budget of one node. */
   readonly budgetBytes: number;
-  readonly shards: number;
-  readonly replicationFactor: number;
 }
 
 export interface NodeCountDecision {
@@ -67,19 +66,19 @@ function keepMaximum(input: NodeCountInput): NodeCountDecision | undefined {
 }
 
 function addNodes(input: NodeCountInput): NodeCountDecision | undefined {
-  const { nodes, targets, shards, replicationFactor } = input;
+  const { nodes, targets } = input;
   const [memory, cpu] = [memoryNeed(input), cpuNeed(input)];
   const need = cpu.nodes > memory.nodes ? cpu : memory;
   if (need.nodes <= nodes) {
     return undefined;
   }
-  const limitNeed = (one: NodeCountDecision, pieces: number) => ({
+  const limitNeed = (one: NodeCountDecision, partOf: typeof memoryPart) => ({
     ...one,
-    nodes: usefulNodes(pieces, Math.min(one.nodes, targets.maxNodes)),
+    nodes: usefulNodes(Math.min(one.nodes, targets.maxNodes), (count) => partOf(input, 1, count)),
   });
   // Below `maxNodes`, more nodes can help the memory even if they don't help the CPU.
-  const forMemory = limitNeed(memory, shards * replicationFactor);
-  const forCpu = limitNeed(cpu, shards);
+  const forMemory = limitNeed(memory, memoryPart);
+  const forCpu = limitNeed(cpu, cpuPart);
   const allowed = forCpu.nodes > forMemory.nodes ? forCpu : forMemory;
   if (allowed.nodes <= nodes) {
     const message = `${need.message}. ${need.nodes} nodes are needed, but maxNodes is ${targets.maxNodes}`;
@@ -220,25 +219,21 @@ function expectedGrowth(history: LoadHistory): number {
   return isKnown ? (Math.max(0, memoryGrowth(samples)) * limits.growthLeadMs) / 1000 : 0;
 }
 
-/** Used part of the budget of the fullest node, if the data is spread evenly over `nodes` nodes. */
+/** Used part of the budget of the fullest of `nodes` nodes, if all shards have the same size. */
 function memoryPart(input: NodeCountInput, usedBytes: number, nodes: number): number {
   const { budgetBytes, shards, replicationFactor } = input;
-  return (usedBytes * largestShare(shards * replicationFactor, nodes)) / budgetBytes;
+  const share = copiesOfFullestNode(input, nodes) / (shards * replicationFactor);
+  return (usedBytes * share) / budgetBytes;
 }
 
 /** CPU use of the busiest node. Leaders do most of the work. */
 function cpuPart({ shards }: NodeCountInput, cpu: number, nodes: number): number {
-  return cpu * largestShare(shards, nodes);
+  return cpu * (Math.ceil(shards / nodes) / shards);
 }
 
-/** Part of the node with the most pieces: of 12 pieces on 5 nodes, one node has 3. */
-function largestShare(pieces: number, nodes: number): number {
-  return Math.ceil(pieces / nodes) / pieces;
-}
-
-/** The smallest number of nodes whose fullest one has no more pieces than with `nodes` nodes. */
-function usefulNodes(pieces: number, nodes: number): number {
-  return Math.ceil(pieces / Math.ceil(pieces / nodes));
+/** The smallest number of nodes whose busiest one has no larger part than with `nodes` nodes. */
+function usefulNodes(nodes: number, partOf: (nodes: number) => number): number {
+  return firstFrom(1, nodes, (count) => partOf(count) <= partOf(nodes));
 }
 
 function memoryText(input: NodeCountInput, usedBytes: number, nodes: number): string {
