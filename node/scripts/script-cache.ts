@@ -28,8 +28,6 @@ export class Script {
 }
 
 export class ScriptCache {
-  /** The scripts that clients run by their SHA-1, or load for that. This thread knows all of them. */
-  readonly wanted = new Set<string>();
   readonly #globals: LuaTable;
   readonly #shared: SharedScripts;
   readonly #bySource = new Map<string, Script>();
@@ -46,15 +44,16 @@ export class ScriptCache {
     this.#shared = shared;
   }
 
+  /** The scripts that clients of this node run by their SHA-1, or load for that. */
+  get wanted(): ReadonlySet<string> {
+    return this.#shared.wanted;
+  }
+
   /** Throws `LuaError` if the source is wrong. All threads of the node know the script from now on. */
-  load(source: string): Script {
+  load(source: string, isWanted = false): Script {
     this.#followFlush();
-    const known = this.#bySource.get(source);
-    if (known !== undefined) return known;
-    const script = this.#compile(source);
-    this.#shared.add(script.sha, source);
-    // There was no room, so all others were dropped.
-    this.#generation = this.#shared.generation;
+    const script = this.#bySource.get(source) ?? this.#compile(source);
+    this.#share(script, isWanted);
     return script;
   }
 
@@ -64,8 +63,13 @@ export class ScriptCache {
     const name = sha.toLowerCase();
     const source = this.#bySha.has(name) ? undefined : this.#shared.find(name);
     const script = source === undefined ? this.#bySha.get(name) : this.#compile(source);
-    if (script !== undefined) this.wanted.add(name);
+    if (script !== undefined) this.#share(script, true);
     return script;
+  }
+
+  /** The thread that fills the shared memory keeps its compiled scripts. So it shares them again at each use. */
+  #share({ sha, source }: Script, isWanted: boolean): void {
+    if (this.#shared.add(sha, source, isWanted)) this.#generation++;
   }
 
   findSource(sha: string): string | undefined {
@@ -142,7 +146,6 @@ export class ScriptCache {
     this.#generation = generation;
     this.#bySource.clear();
     this.#bySha.clear();
-    this.wanted.clear();
     this.#forwarded.clear();
     this.#forwardedBytes = 0;
     this.#bytes = 0;

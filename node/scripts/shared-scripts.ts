@@ -2,8 +2,8 @@
  * The sources of all scripts that a node knows, in memory that its threads share. So a client can load a script over
  * one connection and run it over another.
  *
- * Entries are appended: the SHA-1 in hexadecimal digits, the length of the source, and the source. If there is no
- * room, all are dropped. Clients then get NOSCRIPT, and send the source again.
+ * Entries are appended: the SHA-1 in hexadecimal digits, the length of the source, whether it is wanted, and the source.
+ * If there is no room, all are dropped. Clients then get NOSCRIPT, and send the source again.
  */
 import { scriptLimits } from './limits.ts';
 
@@ -12,8 +12,11 @@ const headerBytes = 16;
 const lock = 0;
 const generation = 1;
 const used = 2;
+const wantedCount = 3;
 const shaBytes = 40;
-const entryBytes = shaBytes + 4;
+const lengthBytes = 3;
+const wantedOffset = shaBytes + lengthBytes;
+const entryBytes = wantedOffset + 1;
 
 export function makeScriptMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(headerBytes + scriptLimits.knownSourceBytesMax);
@@ -25,6 +28,8 @@ export class SharedScripts {
   readonly #capacity: number;
   /** Where each source begins. */
   readonly #places = new Map<string, number>();
+  /** The wanted entries that this thread has seen. */
+  readonly #wanted = new Set<string>();
   /** The entries up to here are in `places`. */
   #seen = 0;
   #generation = 0;
@@ -40,21 +45,45 @@ export class SharedScripts {
     return Atomics.load(this.#header, generation);
   }
 
-  add(sha: string, source: string): void {
-    this.#withLock(() => {
-      if (this.#places.has(sha)) return;
-      let at = this.#header[used] ?? 0;
-      if (at + entryBytes + source.length > this.#capacity) {
-        this.#drop();
-        at = 0;
+  /** The scripts that clients of any thread run by their SHA-1, or load for that. */
+  get wanted(): ReadonlySet<string> {
+    return this.#withLock(() => {
+      if (this.#wanted.size === this.#header[wantedCount]) return this.#wanted;
+      for (const [sha, place] of this.#places) {
+        if (this.#bytes[place + wantedOffset] === 1) this.#wanted.add(sha);
       }
-      const bytes = this.#bytes;
-      bytes.write(sha, at, 'latin1');
-      bytes.writeUInt32LE(source.length, at + shaBytes);
-      bytes.write(source, at + entryBytes, 'latin1');
-      this.#header[used] = at + entryBytes + source.length;
-      this.#readNew();
+      return this.#wanted;
     });
+  }
+
+  /** Returns true if all other scripts were dropped to make room. Needs no lock if nothing changes. */
+  add(sha: string, source: string, isWanted: boolean): boolean {
+    const known = isWanted ? this.#wanted : this.#places;
+    if (this.generation === this.#generation && known.has(sha)) return false;
+    return this.#withLock(() => {
+      const before = this.#generation;
+      const place = this.#places.get(sha) ?? this.#append(sha, source);
+      if (isWanted) {
+        if (this.#bytes[place + wantedOffset] === 0) Atomics.add(this.#header, wantedCount, 1);
+        this.#bytes[place + wantedOffset] = 1;
+        this.#wanted.add(sha);
+      }
+      return this.#generation !== before;
+    });
+  }
+
+  /** Returns where the new entry begins. */
+  #append(sha: string, source: string): number {
+    if (this.#seen + entryBytes + source.length > this.#capacity) this.#drop();
+    const at = this.#seen;
+    const bytes = this.#bytes;
+    bytes.write(sha, at, 'latin1');
+    bytes.writeUIntLE(source.length, at + shaBytes, lengthBytes);
+    bytes[at + wantedOffset] = 0;
+    bytes.write(source, at + entryBytes, 'latin1');
+    this.#header[used] = at + entryBytes + source.length;
+    this.#readNew();
+    return at;
   }
 
   find(sha: string): string | undefined {
@@ -62,7 +91,7 @@ export class SharedScripts {
       const place = this.#places.get(sha);
       if (place === undefined) return undefined;
       const start = place + entryBytes;
-      const length = this.#bytes.readUInt32LE(place + shaBytes);
+      const length = this.#bytes.readUIntLE(place + shaBytes, lengthBytes);
       return this.#bytes.toString('latin1', start, start + length);
     });
   }
@@ -73,6 +102,7 @@ export class SharedScripts {
 
   #drop(): void {
     this.#header[used] = 0;
+    this.#header[wantedCount] = 0;
     Atomics.add(this.#header, generation, 1);
     this.#readNew();
   }
@@ -95,13 +125,14 @@ export class SharedScripts {
     if (current !== this.#generation) {
       this.#generation = current;
       this.#places.clear();
+      this.#wanted.clear();
       this.#seen = 0;
     }
     const end = this.#header[used] ?? 0;
     while (this.#seen < end) {
       const sha = this.#bytes.toString('latin1', this.#seen, this.#seen + shaBytes);
       this.#places.set(sha, this.#seen);
-      this.#seen += entryBytes + this.#bytes.readUInt32LE(this.#seen + shaBytes);
+      this.#seen += entryBytes + this.#bytes.readUIntLE(this.#seen + shaBytes, lengthBytes);
     }
   }
 }

@@ -34,6 +34,7 @@ export class ScriptSharing {
   share(): void {
     const { router, scripts, monotonicMs } = this.#options;
     const { connected } = router;
+    const { wanted } = scripts;
     for (const node of this.#receivers.keys()) {
       if (!connected.includes(node)) this.#receivers.delete(node);
     }
@@ -43,9 +44,9 @@ export class ScriptSharing {
       const { known } = receiver;
       if (monotonicMs() < receiver.silentUntilMs) continue;
       // The scripts were dropped here.
-      for (const sha of known) if (!scripts.wanted.has(sha)) known.delete(sha);
-      if (known.size === scripts.wanted.size) continue;
-      const missing = [...scripts.wanted].filter((sha) => !known.has(sha));
+      for (const sha of known) if (!wanted.has(sha)) known.delete(sha);
+      if (known.size === wanted.size) continue;
+      const missing = [...wanted].filter((sha) => !known.has(sha));
       for (const sha of missing) known.add(sha);
       void this.#send(node, missing).then((isKnown) => {
         if (isKnown) return;

@@ -10,8 +10,7 @@ const load: Subcommand = {
   run: ({ arguments: given, services, reply }) => {
     try {
       const { cache } = services.scripts;
-      const { sha } = cache.load(given[2]?.toString('latin1') ?? '');
-      cache.wanted.add(sha);
+      const { sha } = cache.load(given[2]?.toString('latin1') ?? '', true);
       reply.bulk(sha);
     } catch (error) {
       reply.error(compileError(error));
