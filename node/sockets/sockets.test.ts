@@ -154,6 +154,27 @@ for (const [kind, shape] of kinds) {
       expect((await readAll(client)).equals(much)).to.equal(true);
     });
 
+    it('sends several waiting writes before it ends, and ignores later ones', async () => {
+      const much = pattern(muchBytes);
+      for (const writesLate of [false, true]) {
+        const { client, recorded } = await pair();
+        // The second write waits behind the first, and the third begins while the second is sent.
+        recorded.socket.write(much);
+        recorded.socket.write(much);
+        let length = 0;
+        for await (const part of client) {
+          const before = length;
+          length += (part as Buffer).length;
+          if (before > muchBytes || length <= muchBytes) continue;
+          recorded.socket.write(much);
+          recorded.socket.end();
+          if (writesLate) expect(recorded.socket.write(much)).to.equal(true);
+        }
+        expect(length).to.equal(3 * muchBytes);
+        await recorded.saw('sent');
+      }
+    });
+
     it('reads nothing while it is paused', async () => {
       const { client, recorded } = await pair();
       expect(recorded.socket.isPaused).to.equal(false);

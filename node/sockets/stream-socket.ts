@@ -39,7 +39,7 @@ export class StreamSocket implements ByteSocket {
 
   write(bytes: Uint8Array): boolean {
     const socket = this.#socket;
-    if (socket.destroyed) return true;
+    if (socket.destroyed || socket.writableEnded) return true;
     if (this.#isSecure && socket.writableLength + bytes.length <= limits.secureBytesMax) {
       // TLS always sends later. A copy is cheaper than to wait after each reply.
       socket.write(Buffer.from(bytes));
@@ -57,7 +57,9 @@ export class StreamSocket implements ByteSocket {
   readonly #onSent = (error?: Error | null): void => {
     if (error) return;
     if (this.#socket.writableLength > 0) {
-      this.#socket.write(empty, this.#onSent);
+      // A write after `end` would destroy the socket with its unsent bytes.
+      if (this.#socket.writableEnded) this.#socket.once('finish', this.#onSent);
+      else this.#socket.write(empty, this.#onSent);
       return;
     }
     this.#waits = false;
