@@ -77,8 +77,21 @@ function startPeers() {
       usesTls: false,
     });
   peers.setAddresses(new Map([['demo-1', { host: 'demo-1', port: 1 }]]));
-  return { events, dial, connect };
+  return { peers, events, dial, connect };
 }
+
+describe('a closed connection', () => {
+  it('drops its messages, however often it is flushed', () => {
+    const { peers, connect } = startPeers();
+    const listener = connect('b');
+    const connection = peers.connectionTo('demo-1');
+    connection?.answerRequest(1, { outcome: 'not-executed', replies: new Uint8Array(0) });
+    listener.closed(undefined);
+    connection?.flush();
+    connection?.flush();
+    expect(connection?.bytes).to.equal(0);
+  });
+});
 
 describe('a refused connection', () => {
   it('proves that the process has ended that was connected before', () => {

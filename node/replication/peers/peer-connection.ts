@@ -197,13 +197,10 @@ export class PeerConnection {
     this.#sendWhole({ leave: { incarnation: memberOf(self).incarnation, returns } });
   }
 
-  /** Passes all queued data to the kernel. */
+  /** Passes all queued data to the kernel. A closed connection drops it. */
   flush(): void {
     this.#finishFrame();
-    if (this.#out.end === 0 || this.#closed) {
-      this.#out.end = 0;
-      return;
-    }
+    if (this.#out.end === 0) return;
     const isWithKernel = this.#write(this.#out.buffer.subarray(0, this.#out.end));
     this.#out.end = 0;
     this.#frameStart = 0;
