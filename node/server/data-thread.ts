@@ -422,6 +422,10 @@ class DataThread {
       case 'drain':
         void this.#drain(message.graceMs);
         break;
+      case 'close':
+        // Messages of the other threads can arrive in the same turn.
+        setImmediate(() => void this.#closeHost());
+        break;
       default:
         unreachable(message);
     }
@@ -441,9 +445,15 @@ class DataThread {
     const late = setTimeout(() => this.#resp?.destroy(), graceMs);
     await Promise.all([this.#resp?.drain(), this.#grpc?.close(graceMs)]);
     clearTimeout(late);
+    this.#post({ kind: 'drained' });
+  }
+
+  /** Clients of all threads need the host for their commits, redirects and messages. */
+  async #closeHost(): Promise<void> {
+    this.#host?.network?.flush();
     this.#start.link?.orders.close();
     await this.#host?.[Symbol.asyncDispose]();
-    this.#post({ kind: 'drained' });
+    this.#post({ kind: 'closed' });
   }
 
   #publishStatistics(): void {

@@ -4,7 +4,7 @@
 import { Worker } from 'node:worker_threads';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { linkPorts } from '../replication/agent-link.ts';
-import { portsOf } from '../replication/thread-links.ts';
+import { portsOf, replicationHome } from '../replication/thread-links.ts';
 import type { Answer, Question } from '../resp/questions.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { processLimits } from './limits.ts';
@@ -112,8 +112,11 @@ export class DataThreads {
       case 'drained':
         this.#drainedCount++;
         if (this.#drainedCount === this.#workers.length) {
-          this.#drained.resolve();
+          this.#workers[replicationHome]?.postMessage({ kind: 'close' } satisfies ToThread);
         }
+        break;
+      case 'closed':
+        this.#drained.resolve();
         break;
       default:
         unreachable(message);

@@ -60,7 +60,9 @@ export type ToThread =
    */
   | { readonly kind: 'stopping' }
   /** Answers the commands in flight, closes the connections, and then sends `drained`. */
-  | { readonly kind: 'drain'; readonly graceMs: number };
+  | { readonly kind: 'drain'; readonly graceMs: number }
+  /** No thread has clients any more. Ends the replication, and then sends `closed`. */
+  | { readonly kind: 'close' };
 
 export type FromThread =
   /** `grpcPort`: undefined except in the replication home, which has the session tables. */
@@ -68,4 +70,5 @@ export type FromThread =
   | { readonly kind: 'failed'; readonly setting: string; readonly message: string }
   | { readonly kind: 'question'; readonly number: number; readonly question: Question }
   | { readonly kind: 'answer'; readonly number: number; readonly answer: Answer }
-  | { readonly kind: 'drained' };
+  | { readonly kind: 'drained' }
+  | { readonly kind: 'closed' };
