@@ -2,8 +2,8 @@
  * Keyspace notifications: publishes the changes of keys as messages on channels such as `__keyevent@0__:expired`.
  *
  * The engine reports a change when it is committed (kept-events.ts), at the thread that has committed it. So a change that a
- * failover takes back has no event, and the events of a key come in their order. Many changes can be committed at once, so
- * this works in slices.
+ * failover takes back has no event, and the events of one thread come in their order. Only shards with one copy commit at
+ * several threads. Many changes can be committed at once, so this works in slices.
  */
 import type { KeptEvents, KeyChange, KeyChanges } from '../../engine/kept-events.ts';
 import type { Engine } from '../../engine/types.ts';
