@@ -43,7 +43,7 @@ export interface EngineExports {
   setReadOnly(connection: number, readOnly: number): void;
   setDatabase(connection: number, database: number): void;
   settleConnection(connection: number, kept: number): void;
-  refuseCommand(thread: number, connection: number, isExec: number): void;
+  refuseCommand(thread: number, connection: number, command: number): void;
   forgetIncomplete(connection: number): void;
   hasPieces(connection: number): number;
   loadAhead(thread: number, base: number, starts: number, chunks: number): void;

@@ -146,8 +146,8 @@ export class WasmEngine implements Engine {
     this.#exports.settleConnection(connection, kept ? 1 : 0);
   }
 
-  refuseCommand(connection: number, isExec = false): void {
-    this.#exports.refuseCommand(this.#thread, connection, isExec ? 1 : 0);
+  refuseCommand(connection: number, command = -1): void {
+    this.#exports.refuseCommand(this.#thread, connection, command);
   }
 
   forgetIncomplete(connection: number): void {

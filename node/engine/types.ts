@@ -210,8 +210,8 @@ export interface Engine
    * while it is in flight. `kept`: the writes are committed, not rolled back.
    */
   settleConnection(connection: number, kept?: boolean): void;
-  /** Called when the caller has refused a command. Its transaction then fails, or ends if the command is EXEC. */
-  refuseCommand(connection: number, isExec?: boolean): void;
+  /** Called when the caller has refused a command (`commandNumber`). Its transaction then fails, or ends if it is EXEC. */
+  refuseCommand(connection: number, command?: number): void;
   /** Called when the caller executes a command of which `execute` has seen the beginning. */
   forgetIncomplete(connection: number): void;
   /**

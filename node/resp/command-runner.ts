@@ -5,6 +5,7 @@
  */
 
 import { unreachable } from '@r-db/proto/unreachable.ts';
+import { commandNumber } from '../engine/redis-commands.ts';
 import { type ExecuteResult, ParkReason, Stop } from '../engine/types.ts';
 import type { Holder } from '../replication/batches.ts';
 import { type CommandPart, CommandReader } from './any/command-reader.ts';
@@ -364,7 +365,7 @@ export class CommandRunner {
   abandonCommand(command: Uint8Array): void {
     const frame = readInline(command, 0, command.length) ?? command;
     const row = reader.read(frame, 0, frame.length) ? reader.row() : undefined;
-    this.#context.engine.refuseCommand(this.#handle, row?.name === 'EXEC');
+    this.#context.engine.refuseCommand(this.#handle, commandNumber(row?.name ?? ''));
     this.#client.tracking?.skipCommand(row);
   }
 

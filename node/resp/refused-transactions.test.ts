@@ -26,6 +26,22 @@ describe('a transaction whose command has waited for too long', () => {
       { shards: 1, settings: { promiseMilliseconds: 20 } },
     ));
 
+  it('does not run without the check of its WATCH', () =>
+    withClient(
+      async (client, { engine, lead }) => {
+        for (const watch of ['WATCHVERSION k 12345', 'WATCH k']) {
+          engine.publish(0, { role: 'starting' });
+          expect(await client.send(`${watch}\r\n`).line()).to.match(/^-CLUSTERDOWN/);
+          lead(0, true);
+          for (const reply of ['*-1\r\n', '*1\r\n+OK\r\n']) {
+            client.command('MULTI').command('SET', 'k', '1');
+            await client.expect(['EXEC'], `+OK\r\n+QUEUED\r\n${reply}`);
+          }
+        }
+      },
+      { shards: 1, settings: { promiseMilliseconds: 20 } },
+    ));
+
   it('fails if there was no memory to queue the command', () =>
     withClient(
       async (client, { engine }) => {

@@ -10,7 +10,12 @@
  *
  * The engine uses no clock, no randomness and no network. The caller passes the time and the seed.
  */
-import { CHANGE_SWEEP } from './generated/constants';
+import {
+  CHANGE_SWEEP,
+  CMD_EXEC,
+  CMD_WATCH,
+  CMD_WATCHVERSION,
+} from './generated/constants';
 import { treeLayoutHolds } from './collections/order-tree';
 import { argumentAt, argumentLength, defineCommand } from './commands/names';
 import {
@@ -49,7 +54,7 @@ import { executeOperations } from './typed-operations';
 import { loadAhead as loadChunksAhead } from './resp/ahead';
 import { executeChunk, setTime } from './resp/execute';
 import { dropSlices } from './resp/slices';
-import { distrustWatched, endTransaction, failQueue } from './transactions/transaction';
+import { distrustWatched, endTransaction, failQueue, failWatch } from './transactions/transaction';
 import { Connection } from './resp/parse';
 import { dropPieces } from './resp/pieces';
 import { clearSlice } from './clear-shard';
@@ -230,9 +235,11 @@ export function settleConnection(connection: f64, kept: bool): void {
   if (!kept) distrustWatched(connectionAt(connection));
 }
 /** Called when JavaScript has refused a command of the connection. If it was one of a transaction, EXEC fails. */
-export function refuseCommand(id: u32, connection: f64, isExec: bool): void {
+export function refuseCommand(id: u32, connection: f64, command: i32): void {
   forgetIncomplete(connection);
-  if (isExec) endTransaction(threadAt(id), connectionAt(connection));
+  const thread = threadAt(id);
+  if (command == CMD_EXEC) endTransaction(thread, connectionAt(connection));
+  else if (command == CMD_WATCH || command == CMD_WATCHVERSION) failWatch(thread, connectionAt(connection));
   else failQueue(connectionAt(connection));
 }
 /** Called when the incomplete command of the connection will not be continued here. */

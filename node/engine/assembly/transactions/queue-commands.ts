@@ -78,7 +78,7 @@ export const STOP_AFTER_PUBLISHING: i32 = -2;
 export function beginTransaction(thread: Thread): i32 {
   // A rollback must not return to a command before MULTI.
   if (thread.held != 0) return STOP_PUBLISH;
-  if (!ensureTransaction(thread)) return failOutOfMemory(thread);
+  if (!ensureTransaction(thread, connectionOf(thread))) return failOutOfMemory(thread);
   transactionOf(thread).queues = 1;
   replyOk(thread);
   return PROCEED;

@@ -86,6 +86,10 @@ export function executeTransaction(thread: Thread): i32 {
 function runTransaction(thread: Thread, transaction: Transaction): i32 {
   if (transaction.aborted) return fail(thread, MESSAGE_EXEC_ABORT, MESSAGE_EXEC_ABORT_LENGTH);
   const watchedSlot = transaction.watchedSlot;
+  if (watchedSlot == NO_SLOT && transaction.isStale) {
+    replyNullArray(thread);
+    return PROCEED;
+  }
   const slot = transaction.slot == NO_SLOT ? watchedSlot : transaction.slot;
   if (transaction.hasOtherSlot || (watchedSlot != NO_SLOT && watchedSlot != slot)) return failCrossSlot(thread);
   if (slot == NO_SLOT) return runQueue(thread, transaction, changetype<Shard>(<usize>0));

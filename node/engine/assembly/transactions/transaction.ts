@@ -59,8 +59,7 @@ export function isQueueing(thread: Thread): bool {
 }
 
 /** Makes the state if the connection has none. Returns false if there is no memory. */
-export function ensureTransaction(thread: Thread): bool {
-  const connection = connectionOf(thread);
+export function ensureTransaction(thread: Thread, connection: Connection): bool {
   if (connection.transaction != 0) return true;
   const bytes = <u32>offsetof<Transaction>();
   // If MULTI fails, many clients still send the commands behind it, which are then executed at once.
@@ -101,6 +100,13 @@ export function forgetWatched(thread: Thread): void {
 /** Called after a rollback. WATCH can have read versions that other writes will use again. */
 export function distrustWatched(connection: Connection): void {
   if (connection.transaction == 0) return;
+  const transaction = changetype<Transaction>(toAddress(connection.transaction));
+  if (transaction.watchedSlot != NO_SLOT) transaction.isStale = 1;
+}
+
+/** Called for a WATCH that never runs. Its transaction can follow in the same pipeline, and must not run without it. */
+export function failWatch(thread: Thread, connection: Connection): void {
+  if (!ensureTransaction(thread, connection)) return;
   changetype<Transaction>(toAddress(connection.transaction)).isStale = 1;
 }
 

@@ -37,6 +37,7 @@ import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
 import { keyBytesOf } from '../memory/key-length';
 import { isInteger, parsedInteger } from '../resp/numbers';
+import { connectionOf } from '../resp/parse';
 import { replyOk } from '../resp/write-reply';
 import { shardOfCell } from '../twin/cell';
 import { recordIn } from '../twin/hash-table';
@@ -118,7 +119,7 @@ function beginWatching(thread: Thread, shard: Shard): i32 {
   const slot = thread.slot;
   const started = startRead(thread, shard);
   if (started != PROCEED) return started;
-  if (!ensureTransaction(thread)) return failOutOfMemory(thread);
+  if (!ensureTransaction(thread, connectionOf(thread))) return failOutOfMemory(thread);
   const transaction = transactionOf(thread);
   if (transaction.watchedSlot == NO_SLOT) {
     transaction.watchedSlot = slot;
