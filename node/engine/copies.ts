@@ -54,6 +54,9 @@ export class Report implements Gathered {
   get count(): number {
     return this.#exports.gatheredCount(this.#thread);
   }
+  get hasFinalWrites(): boolean {
+    return this.#exports.hasFinalWrites(this.#thread) !== 0;
+  }
   /** Whether the next call into WebAssembly can report all batches that it touches. */
   get hasRoom(): boolean {
     return this.count <= this.#max / 2;

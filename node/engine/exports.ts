@@ -102,6 +102,7 @@ export interface EngineExports {
   beginRedirect(shard: number): number;
   endRedirect(shard: number, length: number): void;
   gatheredCount(thread: number): number;
+  hasFinalWrites(thread: number): number;
   gatheredAddress(thread: number): number;
   gatheredMax(): number;
   setReplicated(thread: number, shard: number, replicated: number): number;

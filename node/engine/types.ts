@@ -417,6 +417,8 @@ export interface Gathered {
    * batch, and can wrap.
    */
   readonly batches: Uint32Array;
+  /** The call has also written to a shard without other replicas. No rollback undoes that. */
+  readonly hasFinalWrites?: boolean;
 }
 
 export interface SealedBatch {

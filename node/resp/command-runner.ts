@@ -149,11 +149,12 @@ export class CommandRunner {
       if (engine.gathered.count > 0) {
         const held = batches.hold(owner);
         client.recordWrites(engine.gathered);
-        output.holdReplies(held, this.arrivedMs, executed);
+        output.holdReplies(held, this.arrivedMs);
       }
       if (outputEnd > 0 && !silent) {
         output.emit(engine.output, outputEnd);
       }
+      output.uncommitted?.endCall(silent ? 0 : executed, engine.gathered);
       if (stop === Stop.OutputFull || stop === Stop.LongValue || output.isInReply) {
         output.endPart(engine.isInReply(this.#handle));
       }

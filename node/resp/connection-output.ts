@@ -2,7 +2,6 @@
  * Sends all output of one RESP connection. Replies leave in the order of their commands, even if
  * the first ones wait for their commit. Also tracks whether the client reads its replies.
  */
-import { messages } from '../engine/reply-texts.ts';
 import type { Outcome } from '../replication/batches.ts';
 import type { ByteSocket } from '../sockets/byte-socket.ts';
 import type { Client } from './client-state.ts';
@@ -15,7 +14,6 @@ import type { Subscriber } from './pubsub/subscriptions.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { Reply } from './resp-reply.ts';
 
-const outOfMemory = Buffer.from(messages.OUT_OF_MEMORY);
 const lineEnd = Buffer.from('\r\n');
 
 export class ConnectionOutput implements Recipient, Subscriber {
@@ -157,9 +155,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
   }
 
   /** Sends the replies that have waited for their commit. */
-  emitHeld({ bytes, count, refused, endsInReply }: HeldReplies): void {
-    // One error for each command, but none if the client has turned replies off.
-    const replies = refused && bytes.length > 0 ? Array(count).fill(outOfMemory) : bytes;
+  emitHeld({ replies, endsInReply }: HeldReplies): void {
     for (const reply of replies) this.emit(reply, reply.length);
     this.endPart(endsInReply);
     this.endReplies();
@@ -175,11 +171,10 @@ export class ConnectionOutput implements Recipient, Subscriber {
     if (this.client.tracking !== undefined) void this.#context.tracking.sendTo(this);
   }
 
-  /** Holds back the replies to `count` commands until `batches` more batches are resolved. */
-  holdReplies(batches: number, arrivedMs: number, count = 1): void {
+  /** Holds back all further replies until `batches` more batches are resolved. */
+  holdReplies(batches: number, arrivedMs: number): void {
     this.#uncommitted ??= new HeldReplies(arrivedMs);
     this.#uncommitted.waitFor(batches);
-    this.#uncommitted.count += count;
   }
 
   /**

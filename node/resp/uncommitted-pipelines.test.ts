@@ -53,6 +53,33 @@ describe('a pipeline with uncommitted writes', () => {
       }, oneShard));
   }
 
+  it('gets an error in the place of a long reply', () =>
+    withClient(async (client, served) => {
+      await runCommand(client, 'SET', 'a', 'x'.repeat(1_000_000));
+      await runCommand(client, 'MULTI');
+      await runCommand(client, 'GETDEL', 'a');
+      (await sendBatch(client, served, 'EXEC')).endBatch('no-memory');
+      await client.expect(['PING'], `${noMemory}+PONG\r\n`);
+    }, oneShard));
+
+  it('gets the reply to a command that has timed out behind refused writes', () =>
+    withClient(async (client, served) => {
+      const { connection, endBatch } = await sendBatch(client, served, 'SET a 1, BLPOP list 100');
+      connection.refuseParked(undefined);
+      endBatch('no-memory');
+      await client.expect(['PING'], `${noMemory}*-1\r\n+PONG\r\n`);
+    }, oneShard));
+
+  it('gets no refusal for a write that a shard without other replicas has kept', () =>
+    withClient(
+      async (client, served) => {
+        // Only `b` is in shard 0.
+        (await sendBatch(client, served, 'INCR a, INCR b')).endBatch('no-memory');
+        expect(await client.line()).to.match(/^-UNKNOWN /);
+      },
+      { shards: 2 },
+    ));
+
   it('executes no queued command that was refused', () =>
     withClient(async (client, served) => {
       (await sendBatch(client, served, 'SET a 1, MULTI, GET a')).endBatch('no-memory');

@@ -281,6 +281,8 @@ export class Thread {
   changeKind: i32;
   /** `heldNewBytes` before the current script. */
   scriptNewBytes: u32;
+  /** 1: the call has written to a shard without other replicas, so no rollback undoes all of its writes. */
+  hasFinalWrites: u32;
 }
 
 /** The structure `Thread` ends before this address. */

@@ -21,10 +21,14 @@ import { shardAt } from './twin/shard';
 export function beginReport(id: u32): void {
   const thread = threadAt(id);
   thread.gathered = 0;
+  thread.hasFinalWrites = 0;
   thread.readsOwnWrites = 0;
 }
 export function gatheredCount(id: u32): u32 {
   return threadAt(id).gathered;
+}
+export function hasFinalWrites(id: u32): u32 {
+  return threadAt(id).hasFinalWrites;
 }
 export function gatheredAddress(id: u32): f64 {
   return <f64>gatheredList(threadAt(id));

@@ -100,6 +100,7 @@ export function executeChunk(
   thread.committedPosition = start;
   thread.committedOut = thread.out;
   thread.gathered = 0;
+  thread.hasFinalWrites = 0;
   thread.readsOwnWrites = connectionOf(thread).unresolved;
   thread.database = connectionOf(thread).database;
   thread.commands = 0;

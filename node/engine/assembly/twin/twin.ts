@@ -330,6 +330,7 @@ export function publishHeld(thread: Thread): bool {
       if (hasKeyListeners()) reportChangedKeys(thread, shard);
       if (hasEvents()) reportEvents(thread, shard);
       swapped = true;
+      thread.hasFinalWrites = 1;
     }
   }
   let drained: bool = true;
