@@ -12,6 +12,8 @@ import type { Sessions } from '../../replication/core/session-table.ts';
 import { readReply } from '../../server/testing/expect-replies.ts';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
+import type { Served } from '../../server/testing/serve-resp.ts';
+import type { TestCommits } from '../../server/testing/test-commits.ts';
 
 type Random = (below: number) => number;
 type Words = readonly string[];
@@ -234,6 +236,44 @@ describe('writes on the port any', () => {
     ];
     await runSteps(client, [[commands, `:1\r\n${bulk(value)}:1\r\n`]]);
     expect(parts).to.be.above(2);
+  });
+
+  it('are not refused after their commit, because a later read saw a refused batch', async () => {
+    await using served = await serveAny(1, { shards: 1 });
+    const [{ port, services }] = served.nodes as [Served];
+    const [commits] = served.commits as [TestCommits];
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await using other = await RawClient.connect(port);
+    const value = 'v'.repeat(70_000);
+    await client.expect(['SET', 'a', value], '+OK\r\n');
+    commits.setReplicated(0, true);
+    // The time for clients ends after each engine call of the request.
+    const { batches, time } = services;
+    const [hold, { isOverAfter, runLater }] = [batches.hold.bind(batches), time];
+    let called = Promise.withResolvers<() => void>();
+    batches.hold = (holder) => {
+      time.isOverAfter = () => true;
+      time.runLater = called.resolve;
+      setImmediate(called.resolve, () => {});
+      return hold(holder);
+    };
+    const runCall = async (begin: () => void): Promise<() => void> => {
+      called = Promise.withResolvers();
+      begin();
+      return await called.promise.finally(() => Object.assign(time, { isOverAfter, runLater }));
+    };
+    const commands = [encode(['INCR', '{a}n']), encode(['MGET', ...'aaaaa'])];
+    const beginRead = await runCall(() => client.send(Buffer.concat(commands)));
+    commits.seal(0);
+    commits.resolve(0, 'committed');
+    await runCall(() => other.command('SET', 'b', '1'));
+    const continueRead = await runCall(beginRead);
+    batches.hold = hold;
+    commits.seal(0);
+    commits.resolve(0, 'no-memory');
+    continueRead();
+    expect(await readReply(client)).to.equal(1);
+    expect(await readReply(client)).to.deep.equal(Array(5).fill(value));
   });
 
   const given = process.env['SEED'];

@@ -116,6 +116,8 @@ class Execution implements Parked, Holder {
   #recorded = 0;
   /** This attempt has executed a part. */
   #hasExecuted = false;
+  /** A part is committed, so a refused batch can't undo the whole request. */
+  #hasFinalPart = false;
   /** Batches in flight that the replies depend on. */
   #batches = 0;
   #failure: ForwardedOutcome | undefined;
@@ -238,6 +240,7 @@ class Execution implements Parked, Holder {
     const covered = Buffer.from(result.buffer, result.byteOffset).readUInt32LE();
     this.#replies.push(result.subarray(coveredBytes));
     this.#at = this.#unrecordedAt + covered;
+    this.#hasFinalPart = true;
     this.#markRecorded();
   }
 
@@ -423,6 +426,7 @@ class Execution implements Parked, Holder {
     if (sessions?.recordAnswer(id, result) === false) this.#failure = 'unknown';
     if (isAlone) sessions?.commitAlone(context.clock.nowMs());
     this.#hasExecuted = true;
+    this.#hasFinalPart ||= isAlone;
     this.#markRecorded();
   }
 
@@ -454,8 +458,9 @@ class Execution implements Parked, Holder {
 
   resolved(outcome: Outcome): void {
     this.#batches--;
+    this.#hasFinalPart ||= outcome === 'committed';
     if (outcome !== 'committed') {
-      const isRefused = outcome === 'no-memory' && this.#recorded === 1;
+      const isRefused = outcome === 'no-memory' && this.#recorded === 1 && !this.#hasFinalPart;
       if (isRefused) this.#recorded = 0;
       this.#failure ??= isRefused ? 'no-memory' : 'unknown';
     }
