@@ -12,7 +12,7 @@ import { expiryOf, expiryOrNone, keyOf, makeBlob } from '../twin/record';
 import { isLarge, TYPE_HASH, typeOf } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { hiddenSide, rollbackEntries } from '../twin/twin';
-import { openTargetOf, storeHead, targetOf } from './collection-access';
+import { openTargetOf, removeTarget, storeHead, targetOf } from './collection-access';
 import { removeGone } from './field-expiry';
 import { hasHashPages, selectPage } from './hash-pages';
 import { beginCollection, clearPage, collectionAt, HEAD_BYTES, pageAt, putBuiltPage, storedLength, storedValue } from './page-records';
@@ -87,6 +87,11 @@ export function expirePage(thread: Thread, shard: Shard, cell: Cell, record: usi
       const isStored = removeGone(thread, target) && storeHead(thread, target, expiryOrNone(target.record));
       if (!isStored) rollbackEntries(thread, shard, entries);
       return isStored;
+    }
+    // An expired key must leave before its pages, because it is still alive for a node whose clock is behind.
+    if (target.record == 0 && target.slot != 0) {
+      removeTarget(thread, target);
+      thread.expired++;
     }
   }
   // The key has been deleted or has expired, so the page is garbage.
