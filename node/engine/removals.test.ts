@@ -19,4 +19,26 @@ describe('removals', function () {
     sweepAll(harness, 1_000_021);
     expect(harness.engine.shardStatistics(0).bytes).to.equal(0);
   });
+
+  it('by LTRIM leave page numbers that the list uses again', () => {
+    const harness = makeHarness({ shards: 1 });
+    let model: string[] = [];
+    for (let round = 0; round < 60; round++) {
+      const added = Array.from({ length: 5000 }, (_, index) =>
+        `${round}:${index}`.padEnd(index % 50 === 0 ? 600 : 12, 'v'),
+      );
+      run(harness, ['RPUSH', '{a}l', ...added]);
+      model = [...model, ...added].slice(-6000);
+      send(harness, 'LTRIM {a}l -6000 -1');
+      // The next elements also arrive while a part is half swept.
+      if (round % 2 === 0) harness.engine.sweep([0], 10, 1_000_000);
+      else sweepAll(harness, 1_000_000);
+      const elements = model.map((text) => `$${text.length}\r\n${text}\r\n`).join('');
+      expect(send(harness, 'LRANGE {a}l 0 -1')).to.equal(`*${model.length}\r\n${elements}`);
+    }
+    expect(send(harness, 'COPY {a}l {a}m')).to.equal(':1\r\n');
+    send(harness, 'DEL {a}l {a}m');
+    sweepAll(harness, 1_000_000);
+    expect(harness.engine.shardStatistics(0).bytes).to.equal(0);
+  });
 });

@@ -15,9 +15,28 @@ const IN_THE_MIDDLE: u32 = 0;
 const AT_START: u32 = 1;
 const AT_END: u32 = 2;
 
+/** With this number of attempts for each new page, the search is faster than the growth of a list. */
+const PAGE_PROBES: u32 = 4;
+
+/**
+ * Returns a page number, which the caller must use before it asks again. The sweep can't note free numbers in the head
+ * of a list (purge-trees.ts). So such a list searches for numbers without a record. Otherwise they would run out.
+ */
+export function findUnusedPage(tree: OrderTree): u32 {
+  const state = collectionAt(tree.collection);
+  if (tree.width == 1 && tree.memberPages != 0 && state.freePage == 0) {
+    for (let probe: u32 = 0; probe < PAGE_PROBES && state.nextPage > 1; probe++) {
+      const page = tree.memberPages < state.nextPage ? tree.memberPages : 1;
+      tree.memberPages = page + 1;
+      if (pageAt(tree.collection, page) == 0) return page;
+    }
+  }
+  return newPage(tree.collection);
+}
+
 /** Returns the number of a new leaf, or of a page for a long element. */
 export function newPageOf(tree: OrderTree): u32 {
-  const page = newPage(tree.collection);
+  const page = findUnusedPage(tree);
   // The number can have a record, which doesn't count (page-records.ts).
   collectionAt(tree.collection).bytes += pageLength(tree.collection, page);
   return page;
@@ -193,7 +212,7 @@ function storeNodes(tree: OrderTree, page: u32, buffer: usize, bytes: u32): u32 
   let from = buffer;
   for (let left = bytes; left > 0; ) {
     const length = lengthOfNode(tree, left);
-    if (added > 0) number = newPage(tree.collection);
+    if (added > 0) number = findUnusedPage(tree);
     const isOverwritten = added == 0 && overwritePage(tree.collection, number, from, length);
     if (!isOverwritten && !putPage(tree.collection, number, from, length)) return 0;
     const entry = listOf(tree) + <usize>(added++ * tree.stride);
@@ -222,7 +241,7 @@ function setRoot(tree: OrderTree, entries: u32): bool {
     const buffer = bufferAt(tree, 1);
     const bytes = count * tree.stride;
     copyBytes(buffer, listOf(tree), bytes);
-    count = storeNodes(tree, newPage(tree.collection), buffer, bytes);
+    count = storeNodes(tree, findUnusedPage(tree), buffer, bytes);
     if (count == 0) return false;
     tree.height++;
   }

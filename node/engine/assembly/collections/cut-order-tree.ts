@@ -5,11 +5,11 @@
 import { DISCARDED_ELEMENTS_MAX } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
-import { lowerRoot, removePageOf, scoreOfFirst, setEntry, storePageOf } from './change-order-tree';
+import { findUnusedPage, lowerRoot, removePageOf, scoreOfFirst, setEntry, storePageOf } from './change-order-tree';
 import { isFar, pageOfFar } from './far-items';
 import { bufferAt, countBelow, freeLeafBuffer, leafBuffer, OrderTree } from './order-tree';
 import { elementAt, itemEnd } from './page';
-import { collectionAt, newPage, pageAt, pageLength, putPage, removePage } from './page-records';
+import { collectionAt, pageAt, pageLength, putPage, removePage } from './page-records';
 import { leaveTree } from './purge-trees';
 
 /** Removes the elements from index `from` to index `to`. Returns false if there is no memory. */
@@ -79,7 +79,7 @@ function discardChildren(tree: OrderTree, from: usize, end: usize, level: u32): 
   const elements = countBelow(tree, from, bytes);
   if (isGarbage(tree, elements)) {
     // They get a node of their own.
-    const node = newPage(tree.collection);
+    const node = findUnusedPage(tree);
     if (putPage(tree.collection, node, from, bytes) && leaveTree(tree, node, level, elements)) return;
   }
   for (let at = from; at < end; at += tree.stride) discardPages(tree, load<u32>(at), level - 1);

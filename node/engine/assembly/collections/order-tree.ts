@@ -47,7 +47,7 @@ export class OrderTree {
   firstCount: u32;
   last: u32;
   lastCount: u32;
-  /** The number of member pages of a sorted set (large-sorted-set.ts). */
+  /** The number of member pages of a sorted set (large-sorted-set.ts). In a list: where `findUnusedPage` continues, or 0. */
   memberPages: u32;
   // The head record contains the fields above.
   collection: usize;

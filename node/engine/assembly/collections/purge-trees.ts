@@ -41,6 +41,8 @@ export function leaveTree(tree: OrderTree, page: u32, level: u32, elements: u32)
   copyBytes(stack + ENTRY_BYTES, pageAt(collection, CUT_TREES), bytes);
   state.bytes -= <u32>((<u64>state.bytes * elements) / (tree.firstCount + tree.count + tree.lastCount));
   storeStack(collection, stack, bytes + ENTRY_BYTES);
+  // From now on, `findUnusedPage` searches for the numbers of swept pages.
+  if (tree.memberPages == 0) tree.memberPages = 1;
   return true;
 }
 
