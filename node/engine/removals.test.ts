@@ -41,4 +41,24 @@ describe('removals', function () {
     sweepAll(harness, 1_000_000);
     expect(harness.engine.shardStatistics(0).bytes).to.equal(0);
   });
+
+  it('from a large sorted set succeed while a follower is full', () => {
+    const harness = makeHarness({ shards: 1 });
+    for (let first = 0; first < 40_000; first += 1000) {
+      const pairs = Array.from(
+        { length: 1000 },
+        (_, index) => `${first + index} m${first + index}`,
+      );
+      send(harness, `ZADD z ${pairs.join(' ')}`);
+    }
+    const serving = harness.engine.serving(0);
+    if (serving.role !== 'leader') throw new Error('the shard has no leader');
+    harness.engine.publish(0, { ...serving, refuseMemory: true });
+    // The leaves become short, and join their neighbours.
+    for (let index = 20_000; index < 23_000; index++) {
+      if (index % 10 !== 0) expect(send(harness, `ZREM z m${index}`)).to.equal(':1\r\n');
+    }
+    expect(send(harness, 'ZREMRANGEBYRANK z 0 -1001')).to.equal(':36300\r\n');
+    expect(send(harness, 'ZRANK z m39999')).to.equal(':999\r\n');
+  });
 });

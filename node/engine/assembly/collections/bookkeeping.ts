@@ -12,6 +12,9 @@ import {
   CMD_XAUTOCLAIM,
   CMD_XCLAIM,
   CMD_XREADGROUP,
+  CMD_ZREMRANGEBYLEX,
+  CMD_ZREMRANGEBYRANK,
+  CMD_ZREMRANGEBYSCORE,
 } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { followersHaveReserve } from '../gate';
@@ -34,6 +37,10 @@ function isBookkeeping(command: i32): bool {
     case CMD_HPEXPIREAT:
     case CMD_HGETEX:
     case CMD_SMOVE:
+    // These copy the members that stay, if they remove most of a large sorted set.
+    case CMD_ZREMRANGEBYLEX:
+    case CMD_ZREMRANGEBYRANK:
+    case CMD_ZREMRANGEBYSCORE:
       return true;
   }
   return false;

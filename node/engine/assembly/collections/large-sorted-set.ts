@@ -106,6 +106,7 @@ export function removeArguments(thread: Thread, target: Target): i32 {
   const entries = changetype<Shard>(target.shard).logEntries;
   const tree = treeOf(target, WIDTH);
   const members = membersOf(target, tree);
+  collectionAt(tree.collection).isShrinking = 1;
   const items = encodeArguments(thread, 2, 1);
   if (items == 0) return failOutOfMemory(thread);
   const table = tableOfArguments(thread, items, 2, 1);
