@@ -61,4 +61,15 @@ describe('removals', function () {
     expect(send(harness, 'ZREMRANGEBYRANK z 0 -1001')).to.equal(':36300\r\n');
     expect(send(harness, 'ZRANK z m39999')).to.equal(':999\r\n');
   });
+
+  it('by LTRIM also end in a copy that was made before the sweep', () => {
+    const harness = makeHarness({ shards: 1 });
+    for (let round = 0; round < 50; round++) send(harness, `RPUSH {a}l${' element'.repeat(1000)}`);
+    send(harness, 'LTRIM {a}l 0 9');
+    harness.engine.sweep([0], 3, 1_000_000);
+    expect(send(harness, 'COPY {a}l {a}m')).to.equal(':1\r\n');
+    sweepAll(harness, 1_000_000);
+    expect(harness.engine.shardStatistics(0).bytes).to.be.below(20_000);
+    expect(send(harness, 'LRANGE {a}m 0 -1')).to.equal(send(harness, 'LRANGE {a}l 0 -1'));
+  });
 });

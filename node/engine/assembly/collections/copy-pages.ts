@@ -20,6 +20,7 @@ import {
   storedValue,
   writeHead,
 } from './page-records';
+import { copyCutTrees } from './purge-trees';
 
 /**
  * Copies the pages of a large collection for another key. Both are in cells whose shards are open. Returns the head for
@@ -42,6 +43,7 @@ export function copyPages(
   memory.copy(copy + fields, source + fields, storedLength(head) - 8);
   noteForm(copy, typeOf(head));
   if (!copyEach(source, copy, collectionAt(source).nextPage)) return 0;
+  copyCutTrees(source, copy);
   if (typeOf(head) == TYPE_SORTED_SET) {
     const from = beginCollection(thread, 2, collectionAt(source).number | MEMBER_PAGES, sideOf(cell, hiddenSide(shardOfCell(cell))));
     const members = beginCollection(thread, 3, number | MEMBER_PAGES, sideOf(to, hiddenSide(shard)));

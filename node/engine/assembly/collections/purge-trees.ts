@@ -46,6 +46,12 @@ export function leaveTree(tree: OrderTree, page: u32, level: u32, elements: u32)
   return true;
 }
 
+/** The copy of a list also has the pages that wait for the sweep, so it needs the same record. */
+export function copyCutTrees(source: usize, copy: usize): void {
+  const bytes = pageLength(source, CUT_TREES);
+  if (bytes != 0) storeStack(copy, pageAt(source, CUT_TREES), bytes);
+}
+
 function setEntry(at: usize, page: u32, level: u32, offset: u32): void {
   store<u32>(at, page);
   store<u32>(at, level, 4);
