@@ -72,4 +72,18 @@ describe('removals', function () {
     expect(harness.engine.shardStatistics(0).bytes).to.be.below(20_000);
     expect(send(harness, 'LRANGE {a}m 0 -1')).to.equal(send(harness, 'LRANGE {a}l 0 -1'));
   });
+
+  it('of pending entries do not follow from a high number of deliveries', () => {
+    const harness = makeHarness({ shards: 1 });
+    send(harness, 'XADD x 1 a b');
+    send(harness, 'XGROUP CREATE x g 0');
+    for (const line of [
+      'XCLAIM x g c 0 1 FORCE RETRYCOUNT 9223372036854775807',
+      'XCLAIM x g c 0 1',
+      'XREADGROUP GROUP g c STREAMS x 0',
+    ]) {
+      send(harness, line);
+      expect(send(harness, 'XPENDING x g - + 1'), line).to.contain(':4294967294\r\n');
+    }
+  });
 });

@@ -48,6 +48,7 @@ import {
   freeDraft,
   mergePending,
   removePending,
+  setDeliveries,
 } from './group-draft';
 import { placeOfEntry } from './change-stream';
 import { sortNumbers } from './sort-numbers';
@@ -174,8 +175,8 @@ function claim(thread: Thread, pending: Pending, consumer: Consumer): bool {
   if (options.minIdleMs != 0 && !isIdle) return false;
   pending.consumer = consumer.number;
   pending.deliveredMs = options.deliveredMs;
-  if (options.retries >= 0) pending.deliveries = <u32>options.retries;
-  else if (!options.onlyIds) pending.deliveries++;
+  if (options.retries >= 0) setDeliveries(pending, options.retries);
+  else if (!options.onlyIds) setDeliveries(pending, <i64>pending.deliveries + 1);
   consumer.activeMs = thread.nowMs;
   return true;
 }

@@ -174,6 +174,11 @@ export function findPending(thread: Thread, ms: u64, seq: u64): Pending {
   return isFound ? pending : changetype<Pending>(<usize>0);
 }
 
+/** The number stays below the one that marks a removed entry. */
+export function setDeliveries(pending: Pending, deliveries: i64): void {
+  pending.deliveries = <u32>min<i64>(deliveries, <i64>GONE - 1);
+}
+
 export function removePending(pending: Pending): void {
   pending.deliveries = GONE;
 }

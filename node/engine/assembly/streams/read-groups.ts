@@ -54,6 +54,7 @@ import {
   ensureConsumer,
   failDraft,
   findPending,
+  setDeliveries,
 } from './group-draft';
 import { parseRead, readOptionsOf } from './read-streams';
 import { beginChange } from './store-stream';
@@ -325,7 +326,7 @@ function repeatEntries(thread: Thread, consumer: Consumer, entries: u32): void {
     if (seekExact(cursor, pending.ms, pending.seq)) {
       replyEntry(thread, cursor);
       pending.deliveredMs = thread.nowMs;
-      pending.deliveries++;
+      setDeliveries(pending, <i64>pending.deliveries + 1);
     } else {
       replyArrayHeader(thread, 2);
       replyId(thread, pending.ms, pending.seq);
