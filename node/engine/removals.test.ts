@@ -86,4 +86,13 @@ describe('removals', function () {
       expect(send(harness, 'XPENDING x g - + 1'), line).to.contain(':4294967294\r\n');
     }
   });
+
+  it('stop the engine instead of reporting success if not even the log has room', () => {
+    const harness = makeHarness({ shards: 1, reservedBytes: 16 << 20, budgetBytes: 8 << 20 });
+    const keys = Array.from({ length: 1000 }, (_, index) => `{a}${index}`);
+    for (const key of keys) send(harness, `SET ${key} 1`);
+    // Connections can take the whole address space.
+    while (harness.engine.openConnection() !== 0);
+    expect(() => run(harness, ['DEL', ...keys])).to.throw('unreachable');
+  });
 });

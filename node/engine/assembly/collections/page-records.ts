@@ -40,7 +40,7 @@ import {
 import { setType, TYPE_PAGE, TYPE_SORTED_SET, typeOf } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { findSlot, Side } from '../twin/table-directory';
-import { changeReference } from '../twin/twin';
+import { changeReference, removeReference } from '../twin/twin';
 import { INLINE_VALUE_BYTES_MAX } from '../generated/constants';
 import { recordIn } from '../twin/hash-table';
 
@@ -307,7 +307,7 @@ export function clearPage(collection: usize, page: u32): void {
   const shard = shardOf(state);
   const cell = changetype<Cell>(state.cell);
   state.slotEntries = NOTHING;
-  changeReference(thread, shard, cell, state.hash, before, 0, state.sequence, true, state.slot);
+  removeReference(thread, shard, cell, state.hash, before, state.sequence, state.slot);
 }
 
 /** Removes a page. Its number can be used again. */

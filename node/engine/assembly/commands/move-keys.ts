@@ -46,7 +46,7 @@ import {
 } from '../twin/record';
 import { isLarge, setType, typeOf } from '../twin/record-type';
 import { Shard } from '../twin/shard';
-import { changeReference, hiddenSide, rollbackEntries } from '../twin/twin';
+import { hiddenSide, removeReference, rollbackEntries } from '../twin/twin';
 import {
   cellOfArgument,
   fail,
@@ -118,7 +118,7 @@ export function rename(thread: Thread, onlyNew: bool): i32 {
     const hash = hashKey(key, length);
     const old = findForWriting(shard, cell, hash, key, length);
     // Unlike `putNothing`, this keeps the pages of a large collection, which belong to the new key now.
-    changeReference(thread, shard, cell, hash, recordIn(old), 0, sequence, true, old);
+    removeReference(thread, shard, cell, hash, recordIn(old), sequence, old);
     // Otherwise the sweep of fields would find no key, and would treat their pages as garbage.
     if (!moveOwner(thread, shard, cell, renamed, argumentAt(thread, 2), argumentLength(thread, 2))) {
       rollbackEntries(thread, shard, entries);

@@ -34,7 +34,7 @@ import {
 import { Cell, countArrival } from '../twin/cell';
 import { admitFormat } from '../twin/content-format';
 import { Shard } from '../twin/shard';
-import { changeReference } from '../twin/twin';
+import { changeReference, removeReference } from '../twin/twin';
 import { findForWriting } from './command-access';
 import { hasNewEntries } from '../streams/stream-entries';
 import { isAwaited, isCollection, isLarge, TYPE_STREAM, typeOf } from '../twin/record-type';
@@ -199,7 +199,7 @@ export function putNothing(
   sequence: u64,
 ): void {
   const before = recordIn(slot);
-  changeReference(thread, shard, cell, hash, before, 0, sequence, true, slot);
+  removeReference(thread, shard, cell, hash, before, sequence, slot);
   if (isLarge(before)) leaveHead(thread, shard, cell, before, 0, sequence);
 }
 

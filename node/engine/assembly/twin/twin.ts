@@ -196,6 +196,14 @@ export function changeReference(
   return true;
 }
 
+/**
+ * Removes the record at `slot`. The log can grow beyond the budget, so this only fails at the end of the address space.
+ * Then the engine stops, as in a replay, because the caller would report a removal that has not happened.
+ */
+export function removeReference(thread: Thread, shard: Shard, cell: Cell, hash: u64, record: usize, sequence: u64, slot: usize): void {
+  if (!changeReference(thread, shard, cell, hash, record, 0, sequence, true, slot)) unreachable();
+}
+
 /** Return the records of a log entry: the new one and the replaced one, or 0. */
 // @ts-ignore: decorator
 @inline
