@@ -95,4 +95,16 @@ describe('removals', function () {
     while (harness.engine.openConnection() !== 0);
     expect(() => run(harness, ['DEL', ...keys])).to.throw('unreachable');
   });
+
+  it('of expired fields can lack memory, but conditions give no wrong answers then', () => {
+    const harness = makeHarness({ shards: 1, reservedBytes: 16 << 20, budgetBytes: 8 << 20 });
+    const fields = Array.from({ length: 40 }, (_, index) => `f${index}`);
+    send(harness, `HSET h a 1 b ${'v'.repeat(200)} c ${'v'.repeat(100)}`);
+    send(harness, 'HPEXPIRE h 10 FIELDS 2 a c');
+    while (harness.engine.openConnection() !== 0);
+    expect([
+      send(harness, 'HEXPIRE h 10 NX FIELDS 1 a', 2_000_000),
+      send(harness, `HSETEX h FNX FIELDS 40 ${fields.join(' 1 ')} 1`).slice(0, 4),
+    ]).to.deep.equal(['*1\r\n:-2\r\n', '-OOM']);
+  });
 });

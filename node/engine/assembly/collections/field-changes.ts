@@ -10,7 +10,7 @@ import { expiryOrNone } from '../twin/record';
 import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { reopenTarget, replaceRange, storeHead, storePage, Target } from './collection-access';
-import { expiryOfValue, hasGone, plainValue, removeGone, writeFieldExpiry } from './field-expiry';
+import { expiryOfValue, hasGone, isGone, plainValue, removeGone, writeFieldExpiry } from './field-expiry';
 import {
   FieldOptions,
   IF_ANY,
@@ -37,9 +37,10 @@ export const FAILED: i32 = -3;
 function fieldToChange(thread: Thread, target: Target, field: usize): usize {
   const bytes = <u32>(itemEnd(field) - field);
   selectPageOf(target, field, bytes);
-  // Without memory, the whole command fails at its next step.
   if (hasGone(thread, target)) removeGone(thread, target);
-  return findElement(target.page, target.end, 2, field, bytes);
+  const element = findElement(target.page, target.end, 2, field, bytes);
+  // Without memory, expired fields are still in the page.
+  return element == 0 || isGone(thread, itemEnd(element)) ? 0 : element;
 }
 
 /** Stores the page that a change of one field has built. */

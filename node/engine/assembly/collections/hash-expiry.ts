@@ -160,6 +160,7 @@ export function setAndExpireFields(thread: Thread): i32 {
 }
 
 function putFields(thread: Thread, target: Target, options: FieldOptions, table: ItemTable): i32 {
+  if (options.exists != 0 && !findEntries(thread, table, target, WIDTH)) return failOutOfMemory(thread);
   if (options.exists != 0 && !meetsExistence(thread, target, options, table)) {
     replyInteger(thread, 0);
     return PROCEED;
@@ -183,10 +184,9 @@ function putFields(thread: Thread, target: Target, options: FieldOptions, table:
   return PROCEED;
 }
 
-/** Whether all fields exist (FXX), or none of them (FNX). */
+/** Whether all fields exist (FXX), or none of them (FNX). `findEntries` has searched for them. */
 function meetsExistence(thread: Thread, target: Target, options: FieldOptions, table: ItemTable): bool {
   const must = options.exists == WORD_FXX;
-  if (!findEntries(thread, table, target, WIDTH)) return false;
   hideGone(thread, target, table);
   let isMet: bool = true;
   for (let number: u32 = 1; number <= table.count; number++) {
