@@ -4,7 +4,6 @@
  * thread only by messages.
  */
 import { randomFillSync } from 'node:crypto';
-import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import { channelStore } from '@r-db/leases/channel-store.ts';
 import { parsePeerKeys } from '@r-db/proto/peer-keys.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
@@ -13,9 +12,6 @@ import type { Settings } from '../config/schema.ts';
 import { attachEngine } from '../engine/engine.ts';
 import type { GrpcContext } from '../grpc/grpc-context.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
-import { realDisk } from '../persistence/disk.ts';
-import { NodeVolume } from '../persistence/node-volume.ts';
-import { volumeOwnerOf } from '../persistence/volume-owner.ts';
 import { followOrders, type HostLink, sendReport } from '../replication/agent-link.ts';
 import { Batches } from '../replication/batches.ts';
 import { writeMoveRequest } from '../replication/move-requests.ts';
@@ -55,6 +51,7 @@ import { Turn } from '../runtime/turn.ts';
 import { threadMicroseconds } from '../scripts/processor-time.ts';
 import { ScriptRunner } from '../scripts/script-runner.ts';
 import { Evictor } from './evictor.ts';
+import { makeVolume } from './make-volume.ts';
 import { watchPauses } from './pause-watch.ts';
 import { Sweeper } from './sweeper.ts';
 import type { FromThread, ThreadStart, ToThread } from './thread-messages.ts';
@@ -228,7 +225,12 @@ class DataThread {
       totalLoss: settings.totalLoss,
       replication: replicationOf(settings),
       memoryBounds: this.#start.memoryBounds.replication,
-      volume: this.#volume(scheduler),
+      volume: makeVolume(this.#start, {
+        scheduler,
+        log: this.#log,
+        row: this.#row,
+        onFailure: endThread,
+      }),
       engine,
       store,
       scheduler,
@@ -260,27 +262,6 @@ class DataThread {
 
   get #row(): ThreadStatistics | undefined {
     return this.#services.statistics.rows[this.#start.thread];
-  }
-
-  /** Undefined: the copies of this node exist only in memory. */
-  #volume(scheduler: Scheduler): NodeVolume | undefined {
-    const { identity, settings } = this.#start;
-    const { dataDirectory: folder, dataSync } = settings;
-    if (folder === undefined) return undefined;
-    return new NodeVolume({
-      ...{ folder, scheduler, disk: realDisk, syncsAlways: dataSync === 'Always' },
-      owner: volumeOwnerOf(identity, settings.hashSeed),
-      // Most nodes have no volume and don't need SQLite.
-      lock: async (path) => (await import('../persistence/volume-lock.ts')).lockFolder(path),
-      onWarning: (message) => this.#log.error({}, message),
-      onDiskChange: (problem) => this.#row?.set('diskFailing', problem === undefined ? 0 : 1),
-      onLoading: (copies) => {
-        this.#row?.set('copiesLoading', copies);
-        if (copies > 0) this.#log.info({ copies }, 'loading copies from the volume');
-      },
-      onUnsynced: (sinceMs) => this.#row?.set('unsyncedSinceMs', sinceMs ?? 0),
-      onFailure: endThread,
-    });
   }
 
   #onGathered(shard: number): void {
