@@ -67,13 +67,15 @@ function hasReportedLeaseLost(
   return replica?.leaseLost ?? shard >= cluster.spec.shards;
 }
 
-/** The nodes in the last known assignment, or all nodes if this operator never saw the Lease. */
+/** The nodes that the last known Lease names, or all nodes if this operator never saw it. */
 function possibleHolders(
   { observed, cluster, tools }: Context,
   shard: number,
 ): ReadonlySet<string> {
-  const remembered = tools.history.lastKnownShard(cluster.metadata.uid, shard)?.assignment;
-  return new Set(remembered ?? observed.nodes.map(({ name }) => name));
+  const known = tools.history.lastKnownShard(cluster.metadata.uid, shard);
+  if (known === undefined) return new Set(observed.nodes.map(({ name }) => name));
+  // A member keeps its copy, and can even lead, after it has left the assignment.
+  return new Set([...known.assignment, ...known.inSync.map(({ node }) => node)]);
 }
 
 /** True if the node can't hold a copy any more, or if a person has accepted the loss. */
@@ -83,7 +85,8 @@ function hasNoCopy(
   shard: number,
 ): boolean {
   const member = node.lease?.content?.member;
-  if (member === undefined) return node.pod === undefined;
+  // A pod without a host has never run, and may never answer.
+  if (member === undefined) return node.pod?.spec?.nodeName === undefined;
   const state = memberState(member, observed, { history: tools.history, nowMs });
   if (state.kind !== 'vanished') return state.kind === 'gone';
   if (acceptance.shards.has(shard)) return true;

@@ -432,6 +432,35 @@ describe('a deleted shard Lease', () => {
     expect(lease().metadata.annotations?.['rdb.dev/assignment']).to.equal('demo-0,demo-1');
   });
 
+  it('keeps the data of a member that is no longer assigned', async () => {
+    await start(1);
+    world.editSpec({ paused: true });
+    world.edit(resourceTypes.Lease, 'demo-shard-0', ({ metadata, ...rest }) => {
+      const texts = { ...metadata.annotations, 'rdb.dev/assignment': 'demo-9' };
+      return { ...rest, metadata: { ...metadata, annotations: texts } };
+    });
+    await world.reconcile();
+    deleteLease('demo-shard-0');
+    world.editSpec({ paused: false });
+    answer('demo-0', { leading: true });
+    await world.reconcile();
+    expect(inSync()).to.equal(`demo-0/${incarnationOf('demo-0')}`);
+  });
+
+  it('does not wait for a node whose pod has no host', async () => {
+    await start(1);
+    for (const host of world.kubernetes.zones.keys()) world.kubernetes.fullHosts.add(host);
+    world.kubernetes.broken.add('demo-3');
+    world.editSpec({ nodes: 4 });
+    await world.settle();
+    deleteLease('demo-shard-0');
+    world.restartOperator();
+    answer('demo-0', { leading: true });
+    for (const node of ['demo-1', 'demo-2']) answer(node, { generation: 0 });
+    await world.reconcile();
+    expect(inSync()).to.equal(`demo-0/${incarnationOf('demo-0')}`);
+  });
+
   it('ignores answers of another cluster or another node', async () => {
     await start(1);
     deleteLease('demo-shard-0');
