@@ -96,6 +96,21 @@ describe('imports', () => {
     }
   });
 
+  it('end with their cluster even if the first deletion of the Job fails', async () => {
+    world.create();
+    world.createImport({ server });
+    await world.settle();
+    world.api.objects.delete(RDbCluster, world.get(RDbCluster, 'demo') as never);
+    const { tools } = world;
+    const api = { ...tools.api, delete: () => Promise.reject(new Error('no answer')) };
+    world.tools = { ...tools, api };
+    expect(await world.reconcile().catch(String)).to.contain('no answer');
+    world.tools = tools;
+    await world.settle();
+    expect(world.list(Job)).to.have.length(0);
+    expect(conditionOf()?.message).to.equal('The cluster was deleted');
+  });
+
   it('end with their cluster', async () => {
     world.create();
     world.createImport({ server });

@@ -65,8 +65,9 @@ export async function endImports(tools: Tools, view: View, cluster: ObjectKey): 
       source.status?.job === undefined
         ? importCondition('Imported', 'ClusterMissing', text)
         : importCondition('Imported', 'ImportFailed', 'The cluster was deleted');
-    await reportImport(tools, source, { ...progressOf(source), job: source.status?.job, imported });
+    // The result comes last, because no later reconcile looks at an import that has one.
     if (job !== undefined && state?.kind === 'running') await deleteJob(tools, job);
+    await reportImport(tools, source, { ...progressOf(source), job: source.status?.job, imported });
   }
 }
 
