@@ -62,7 +62,8 @@ export async function issueCertificate(
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
   const names = hosts.map((host) => ({
     type: isIP(host) === 0 ? ('dns' as const) : ('ip' as const),
-    value: host,
+    // The library misreads an IPv6 address that ends like an IPv4 address. A URL has only hex digits.
+    value: URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) ?? host,
   }));
   const certificate = await x509.X509CertificateGenerator.create({
     publicKey: keys.publicKey,

@@ -30,6 +30,14 @@ describe('managed certificates', () => {
   const renew = (known: KnownCertificates, afterDays = 0, change: Partial<typeof wanted> = {}) =>
     renewCertificates(known, { ...wanted, ...change }, startMs + afterDays * dayMs);
 
+  for (const host of ['*.internal', '*.a-.example', '64:ff9b::192.0.2.1']) {
+    it(`are issued only once for ${host}`, async () => {
+      const change = { hosts: ['demo', host] };
+      const first = await renew(nothing, 0, change);
+      expect((await renew(first, 1, change)).server).to.equal(first.server);
+    });
+  }
+
   it('are accepted by clients and servers that verify them strictly', async () => {
     const { server, client, trusted } = await renew(nothing);
     const listener = createServer({

@@ -133,6 +133,8 @@ function canStay(
 }
 
 function covers(certificate: X509Certificate, host: string): boolean {
+  // OpenSSL matches no name with some wildcards, such as `*.internal`. A new certificate would not help.
+  if (certificate.subjectAltName?.split(', ').includes(`DNS:${host}`)) return true;
   const found =
     isIP(host) === 0
       ? certificate.checkHost(host.replace(/^\*/, 'any'), { subject: 'never' })
