@@ -45,7 +45,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   readonly #context: ConnectionContext;
   readonly #socket: ByteSocket;
-  /** The engine's state of this connection. */
+  /** The engine's state of this connection. `closed` frees it, and a command such as RESET can end later. */
   readonly #handle: number;
   readonly #held: HeldInput;
   readonly #output: ConnectionOutput;
@@ -360,17 +360,17 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   setProtocol(version: 2 | 3): void {
     this.client.protocol = version;
-    this.#context.engine.setProtocol(this.#handle, version);
+    if (!this.#closed) this.#context.engine.setProtocol(this.#handle, version);
   }
 
   setReadOnly(readOnly: boolean): void {
     this.client.readOnly = readOnly;
-    this.#context.engine.setReadOnly(this.#handle, readOnly);
+    if (!this.#closed) this.#context.engine.setReadOnly(this.#handle, readOnly);
   }
 
   setDatabase(database: number): void {
     this.client.database = database;
-    this.#context.engine.setDatabase(this.#handle, database);
+    if (!this.#closed) this.#context.engine.setDatabase(this.#handle, database);
   }
 
   retryParked(): void {

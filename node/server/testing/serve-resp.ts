@@ -2,6 +2,7 @@
  * Runs a RESP server in the test's own process, with an engine and a topology, but without Leases
  * and workers.
  */
+
 import { shardToSlots } from '@r-db/proto/slots.ts';
 import { UserDirectory, type UserTable } from '../../access/user-directory.ts';
 import { readSettings } from '../../config/read-settings.ts';
@@ -31,6 +32,7 @@ import type { Address, NodeIdentity, Topology } from '../../runtime/topology.ts'
 import { Turn } from '../../runtime/turn.ts';
 import { ScriptRunner } from '../../scripts/script-runner.ts';
 import { makeScriptMemory } from '../../scripts/shared-scripts.ts';
+import { checkHandles } from './check-handles.ts';
 
 export interface Served extends AsyncDisposable {
   readonly port: number;
@@ -79,7 +81,9 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
     keyBytesMax: 65_536,
     valueBytesMax,
   });
-  const engines = Array.from({ length: threads }, (_, thread) => attachEngine(arena, thread));
+  const engines = Array.from({ length: threads }, (_, thread) =>
+    checkHandles(attachEngine(arena, thread)),
+  );
   const [engine] = engines;
   if (engine === undefined) throw new Error('no threads');
   let settings: Settings = {
