@@ -12,7 +12,7 @@
  *   65,536     one Shard of 512 bytes for each shard: control block, lock, twin (twin/shard.ts)
  *              redirects
  *              one Cell for each 16 slots: both sides of the index, and counters (twin/cell.ts)
- *              rings of expired keys
+ *              marks of removals, rings of expired keys
  *              one Thread for each thread: registers, magazines, windows for input and output
  *              the map of 4 KiB units and the tree of free runs (memory/runs.ts)
  *   heapStart  runs of units: slabs of records and tables, large values, buffers
@@ -64,7 +64,11 @@ export const CELL_COUNTERS_STRIDE: usize = 32;
 /** Keys of each database. Behind them, a word for each cell counts arrivals (twin/cell.ts). */
 export const DATABASE_COUNTERS: usize = CELL_COUNTERS + CELL_COUNT * CELL_COUNTERS_STRIDE;
 export const ARRIVALS: usize = DATABASE_COUNTERS + DATABASES * 8;
-export const RINGS: usize = ARRIVALS + CELL_COUNT * 4;
+/** Sequences of removals (twin/removal-marks.ts): one for each cell, and many for each numbered database. */
+export const CELL_REMOVALS: usize = ARRIVALS + CELL_COUNT * 4;
+export const MARKS_OF_DATABASE: u32 = 4096;
+export const REMOVAL_MARKS: usize = CELL_REMOVALS + CELL_COUNT * 8;
+export const RINGS: usize = REMOVAL_MARKS + (DATABASES - 1) * MARKS_OF_DATABASE * 8;
 export const RING_ENTRY_BYTES: usize = 24;
 export const RING_STRIDE: usize = 128 + EXPIRY_RING_ENTRIES * RING_ENTRY_BYTES;
 export const THREADS: usize = (RINGS + THREADS_MAX * RING_STRIDE + 4095) & ~4095;

@@ -104,7 +104,7 @@ function runTransaction(thread: Thread, transaction: Transaction): i32 {
   const leadership = leadershipOf(shard);
   const side = holdsMutex(thread, shard) ? hiddenSide(shard) : visibleSide(shard);
   thread.side = side;
-  if (!isUnchanged(thread, shard, sideOf(cell, side))) {
+  if (!isUnchanged(thread, shard, cell, sideOf(cell, side))) {
     replyNullArray(thread);
     return PROCEED;
   }

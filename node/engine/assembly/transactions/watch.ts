@@ -4,7 +4,7 @@
  *
  * An absent key has the version of the last removal in its table. So EXEC can also fail after the removal of
  * another key, but it never overlooks a change. Versions are only comparable within a leadership. After a
- * hand-over, EXEC fails.
+ * hand-over, EXEC fails. Numbered databases rule out most removals of other keys (twin/removal-marks.ts).
  *
  * WATCHVERSION gets the versions from the client, which has read them before. Only committed versions are read
  * there, and those stay comparable after a hand-over. The port `any` reads them with OBJECT WATCHED, which also has a
@@ -39,9 +39,10 @@ import { keyBytesOf } from '../memory/key-length';
 import { isInteger, parsedInteger } from '../resp/numbers';
 import { connectionOf } from '../resp/parse';
 import { replyOk } from '../resp/write-reply';
-import { shardOfCell } from '../twin/cell';
+import { Cell, shardOfCell } from '../twin/cell';
 import { recordIn } from '../twin/hash-table';
 import { isExpired, versionOf } from '../twin/record';
+import { boundOfRemovals } from '../twin/removal-marks';
 import { idOfShard, Shard } from '../twin/shard';
 import { findSlot, Side, tableOf } from '../twin/table-directory';
 import { STOP_PUBLISH } from './queue-commands';
@@ -72,7 +73,7 @@ export function watchKeys(thread: Thread): i32 {
   if (started != PROCEED) return started;
   const side = sideToRead(thread, shard, cell);
   for (let index: u32 = 1; index < thread.argc; index++) {
-    const version = versionOfKey(thread, side, argumentAt(thread, index), argumentLength(thread, index));
+    const version = versionOfKey(thread, side, argumentAt(thread, index), argumentLength(thread, index), u64.MAX_VALUE);
     const added = addWatched(thread, transactionOf(thread), index, version);
     if (added != PROCEED) return added;
   }
@@ -110,7 +111,7 @@ function versionOfNumber(number: u64): u64 {
 
 /** Returns the number with which WATCHVERSION notices each change of a key, also if it is absent before and afterwards. */
 export function watchedNumber(thread: Thread, side: Side, key: usize, length: u32): u64 {
-  const version = versionOfKey(thread, side, key, length);
+  const version = versionOfKey(thread, side, key, length, u64.MAX_VALUE);
   return version & ABSENT ? version ^ (ABSENT_IN_TEXT | ABSENT) : version;
 }
 
@@ -162,18 +163,18 @@ function addWatched(thread: Thread, transaction: Transaction, index: u32, versio
   return PROCEED;
 }
 
-function versionOfKey(thread: Thread, side: Side, key: usize, length: u32): u64 {
+function versionOfKey(thread: Thread, side: Side, key: usize, length: u32, removalMax: u64): u64 {
   const hash = hashKey(key, length);
   const slot = findSlot(side, hash, key, length);
-  const removal = tableOf(side, hash).removal;
+  const removal = min(tableOf(side, hash).removal, removalMax);
   if (slot == 0) return ABSENT | removal;
   const record = recordIn(slot);
   const version = versionOf(record);
   return isExpired(record, thread.nowMs) ? ABSENT | max(removal, version) : version;
 }
 
-/** Whether no watched key has changed. The keys are in `shard`, and `side` is the one that EXEC uses. */
-export function isUnchanged(thread: Thread, shard: Shard, side: Side): bool {
+/** Whether no watched key has changed. The keys are in `cell`, and `side` is the one that EXEC uses. */
+export function isUnchanged(thread: Thread, shard: Shard, cell: Cell, side: Side): bool {
   const transaction = transactionOf(thread);
   if (transaction.watchedSlot == NO_SLOT) return true;
   const isSameLeadership =
@@ -185,7 +186,8 @@ export function isUnchanged(thread: Thread, shard: Shard, side: Side): bool {
   while (at < end) {
     const before = load<u64>(at);
     const length = load<u32>(at, 8);
-    const now = versionOfKey(thread, side, at + ENTRY_BYTES, length);
+    const key = at + ENTRY_BYTES;
+    const now = versionOfKey(thread, side, key, length, boundOfRemovals(cell, length, hashKey(key, length)));
     // An absent key is unchanged if nothing was removed since. A key that expired in the meantime has changed.
     const unchanged = before & ABSENT ? (now & ABSENT) != 0 && now <= before : now == before;
     if (!unchanged) return false;

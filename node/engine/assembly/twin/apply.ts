@@ -26,6 +26,7 @@ import {
 } from './cell';
 import { hasCopyListeners, reportChangedKeys } from './changed-keys';
 import { FORMAT_OF_PATCHES, formatOfRecord, noteFormat } from './content-format';
+import { markRemoval, markUnknownRemovals } from './removal-marks';
 import { findSlot, raiseRemovals } from './table-directory';
 import {
   BATCH_HEADER_BYTES,
@@ -304,6 +305,7 @@ function applyEffect(
     if (before != 0 && isNews) {
       if (!changeReference(thread, shard, cell, hash, before, 0, version, must, slot)) return OUT_OF_MEMORY;
     } else if (before == 0) {
+      markRemoval(length, hash, version);
       raiseRemovals(sideOf(cell, 0), hash, hash, version);
       raiseRemovals(sideOf(cell, 1), hash, hash, version);
     }
@@ -424,6 +426,7 @@ export function noteRemovals(shard: Shard, first: u64, last: u64, sequence: u64)
   for (let id = max(cellOfPosition(first), shard.firstCell); id < end; id++) {
     const from = firstHashIn(id, first);
     const to = lastHashIn(id, last);
+    markUnknownRemovals(cellAt(id), sequence);
     raiseRemovals(sideOf(cellAt(id), 0), from, to, sequence);
     raiseRemovals(sideOf(cellAt(id), 1), from, to, sequence);
   }

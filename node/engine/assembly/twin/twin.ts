@@ -26,7 +26,7 @@ import { gatherWrites } from './gather';
 import { endStaleHold } from './hold';
 import { hasEvents, noteEvent, reportEvents } from './key-events';
 import { lockWaiting, tryLock, unlock, unlockHeld, unlockUnchanged } from './lock';
-import { expires, footprint, FORM_POINTER, formOf, freeRecord, sameShape } from './record';
+import { expires, footprint, FORM_POINTER, formOf, freeRecord, sameShape, keyLength } from './record';
 import { finishReplay, replayLog } from './replay';
 import { takeSnapshot, waitForDrain } from './sections';
 import {
@@ -42,6 +42,7 @@ import {
   visibleSide,
 } from './shard';
 import { addressOfTable, bytesOfTable, noteRemoval, replaceRecord } from './hash-table';
+import { markRemoval } from './removal-marks';
 import { restoreRemovals, setReference, tableOf } from './table-directory';
 
 export const LOG_ENTRY_BYTES: u32 = 32;
@@ -178,6 +179,7 @@ export function changeReference(
   } else if (!setReference(thread, side, hash, before, after, sequence, must, slot)) {
     return false;
   }
+  if (after == 0) markRemoval(keyLength(before), hash, sequence);
   const place = <u32>(slot - addressOfTable(table));
   const entry = entryAt(shard, shard.logEntries++);
   store<u64>(entry, hash);
