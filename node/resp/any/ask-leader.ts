@@ -69,6 +69,11 @@ function decisiveReply(replies: Uint8Array): Buffer {
     reply = replies.subarray(start, replyEnd(replies, start));
     if (isError(reply)) break;
   }
+  return reasonOfAbort(reply);
+}
+
+/** Returns a copy of the reply. An EXECABORT with a reason becomes an error with only that reason. */
+export function reasonOfAbort(reply: Uint8Array): Buffer {
   const isAborted = abortedBecause.equals(reply.subarray(0, abortedBecause.length));
   return Buffer.concat(
     isAborted ? [Buffer.of(minus), reply.subarray(abortedBecause.length)] : [reply],

@@ -5,6 +5,7 @@
  */
 import { serverLimits } from '../../runtime/limits.ts';
 import type { AnyTransaction, QueuedCommand } from './any-transaction.ts';
+import { reasonOfAbort } from './ask-leader.ts';
 import { encodeCommand } from './encode-command.ts';
 import { isUnknown } from './partial-writes.ts';
 import { replyEnd } from './reply-end.ts';
@@ -199,7 +200,7 @@ class SlotTransactions {
     if (!isExecuted) {
       const error = replies.length === 0 ? notServed : replyToExec(replies);
       this.#error ??= error;
-      this.#setAll(part, error);
+      this.#setAll(part, reasonOfAbort(error));
       return;
     }
     let at = last.indexOf(0x0a) + 1;

@@ -54,6 +54,12 @@ describe('a write that runs in parts', () => {
     );
   });
 
+  it('does not report a discarded transaction if another slot was executed', async () => {
+    const errors = { b: 'EXECABORT Transaction discarded because of: OOM full' };
+    const reply = await replyTo(errors, 'MULTI', 'INCR a', 'INCR b', 'EXEC');
+    expect(reply).to.equal('2,Error: OOM full');
+  });
+
   it('is refused if no part has written', async () => {
     for (const line of ['DEL b c', 'MSETNX a 1 b 1', 'EXISTS a b', `EXISTS ${manyKeys}`]) {
       expect(await replyTo({ b: refused }, line)).to.equal(`Error: ${refused}`);
