@@ -7,7 +7,7 @@ import { nodePods } from '../support/demo.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { signalPod } from '../support/pods.ts';
+import { processOf } from '../support/pods.ts';
 import type { Shard } from '../support/shards.ts';
 import { deleteVolumes, emptyVolume, makeVolumes, persistence } from '../support/volumes.ts';
 
@@ -30,7 +30,33 @@ describe('all nodes with volumes end', function volumes() {
   });
 
   const killAll = async () => {
-    for (const pod of await nodePods(stored.namespace, stored.name)) signalPod(pod, 'SIGKILL');
+    const pods = await nodePods(stored.namespace, stored.name);
+    // The search for a process takes long enough for the last node to shrink its in-sync sets.
+    const pids = pods.map((pod) => processOf(pod));
+    for (const pid of pids) process.kill(pid, 'SIGKILL');
+  };
+  /** The operator keeps a leader that a person has chosen. */
+  const leadAllOn = async (scenario: FaultScenario, node: string) => {
+    const isDone = ({ leader, assignment }: Shard) =>
+      assignment[0] === node && leader?.startsWith(`${node}/`) === true;
+    for (const { shard } of (await scenario.shards()).filter((one) => !isDone(one))) {
+      await kubectl(
+        'exec',
+        '-n',
+        stored.namespace,
+        node,
+        '--',
+        'rdb',
+        'lead',
+        `${shard}`,
+        '--on',
+        node,
+      );
+    }
+    await waitUntil(`${node} leads all shards`, againMs, async () =>
+      (await scenario.shards()).every(isDone),
+    );
+    await scenario.waitUntilInSync();
   };
   const untilRecovered = async (scenario: FaultScenario, old: readonly Shard[]) => {
     await waitUntil('every shard continues with a stored copy', againMs, async () => {
@@ -68,10 +94,10 @@ describe('all nodes with volumes end', function volumes() {
       'SIGKILL of all nodes, and the loss of a volume',
       stored,
       async (scenario) => {
-        const old = await scenario.shards();
         // A node without leaderships has no write that the others lack.
-        const [pod] = (await scenario.podsByLeadership()).toReversed();
-        emptyVolume(stored, Number(pod?.metadata.name.split('-').at(-1)));
+        await leadAllOn(scenario, `${stored.name}-0`);
+        const old = await scenario.shards();
+        emptyVolume(stored, 2);
         await killAll();
         await untilRecovered(scenario, old);
       },
