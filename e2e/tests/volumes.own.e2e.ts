@@ -22,7 +22,8 @@ describe('all nodes with volumes end', function volumes() {
 
   before(async () => {
     await makeVolumes(stored);
-    await makeFaultCluster(stored, { persistence });
+    // One test gives all leaderships to one node, and they must stay there.
+    await makeFaultCluster(stored, { persistence, rebalance: { mode: 'Disabled' } });
   });
   after(async () => {
     await kubectl('delete', 'rdb', '-n', stored.namespace, stored.name, '--ignore-not-found');
@@ -35,7 +36,6 @@ describe('all nodes with volumes end', function volumes() {
     const pids = pods.map((pod) => processOf(pod));
     for (const pid of pids) process.kill(pid, 'SIGKILL');
   };
-  /** The operator keeps a leader that a person has chosen. */
   const leadAllOn = async (scenario: FaultScenario, node: string) => {
     const isDone = ({ leader, assignment }: Shard) =>
       assignment[0] === node && leader?.startsWith(`${node}/`) === true;
