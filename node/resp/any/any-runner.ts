@@ -25,12 +25,12 @@ import { readInline } from './inline-command.ts';
 import { runInSteps } from './many-keys.ts';
 import { PublishChunk, publishes } from './publish-chunk.ts';
 import { readChunk } from './read-chunk.ts';
+import { isErrorReply } from './reply-end.ts';
 import type { RequestRouter } from './request-router.ts';
 import { explainSeveralSlots, severalSlots } from './several-slots.ts';
 import { WatchedKeys } from './watched-keys.ts';
 
 const reader = new CommandReader();
-const minus = 0x2d;
 const clientHasLeft =
   '-ERR the client has closed its connection, so the command takes no element\r\n';
 
@@ -251,7 +251,7 @@ export class AnyRunner extends CommandRunner {
     watched.read(keys, {
       ...{ router: this.#router, protocol, database, isGone: () => owner.isClosed },
       onReply: (replies, heldBytes) => {
-        this.#isWatchLost ||= replies[0] === minus;
+        this.#isWatchLost ||= isErrorReply(replies);
         this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running);
       },
     });

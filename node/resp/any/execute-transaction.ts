@@ -8,7 +8,7 @@ import type { AnyTransaction, QueuedCommand } from './any-transaction.ts';
 import { reasonOfAbort } from './ask-leader.ts';
 import { encodeCommand } from './encode-command.ts';
 import { isUnknown } from './partial-writes.ts';
-import { replyEnd } from './reply-end.ts';
+import { isErrorReply, replyEnd } from './reply-end.ts';
 import { notServed } from './request-errors.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
 import { explainSeveralSlots } from './several-slots.ts';
@@ -17,7 +17,6 @@ import type { WatchedKeys } from './watched-keys.ts';
 const begin = encodeCommand(['MULTI']);
 const end = encodeCommand(['EXEC']);
 const nothing = Buffer.alloc(0);
-const minus = 0x2d;
 const star = 0x2a;
 const noRoom = Buffer.from(
   '-OOM the command was executed, but there is no memory for the replies of its slot: read long values outside of MULTI\r\n',
@@ -92,15 +91,13 @@ function splitReplies(bytes: Uint8Array): Uint8Array[] {
   return replies;
 }
 
-const isError = (reply: Uint8Array): boolean => reply[0] === minus;
-
 /**
  * Returns the reply to EXEC, which is the last one. The client has got QUEUED for each command. So if the leader has refused
  * one, the reply is its error, which names the reason.
  */
 function replyToExec(replies: readonly Uint8Array[]): Uint8Array {
   const last = replies.at(-1) ?? nothing;
-  const reason = isError(last) ? replies.find(isError) : undefined;
+  const reason = isErrorReply(last) ? replies.find(isErrorReply) : undefined;
   return reason === undefined ? last : (explainSeveralSlots(reason, 0) ?? reason);
 }
 

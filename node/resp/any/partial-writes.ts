@@ -2,7 +2,8 @@
  * Some writes run in parts, on several slots or shards. Most errors promise that nothing was written.
  * So the error of one part is only the reply if no part can have written.
  */
-const minus = 0x2d;
+import { isErrorReply } from './reply-end.ts';
+
 const zero = Buffer.from(':0\r\n');
 const unknown = Buffer.from('-UNKNOWN ');
 
@@ -11,9 +12,9 @@ export const isUnknown = (reply: Uint8Array): boolean =>
 
 /** Returns the error of a write whose parts have these replies. Undefined: no part has failed. */
 export function errorOfWrite(replies: readonly Uint8Array[]): Uint8Array | undefined {
-  const error = replies.find(isUnknown) ?? replies.find((reply) => reply[0] === minus);
+  const error = replies.find(isUnknown) ?? replies.find(isErrorReply);
   if (error === undefined || isUnknown(error)) return error;
-  const hasWritten = replies.some((reply) => reply[0] !== minus && !zero.equals(reply));
+  const hasWritten = replies.some((reply) => !isErrorReply(reply) && !zero.equals(reply));
   if (!hasWritten) return error;
   return Buffer.concat([unknown, Buffer.from('some keys have changed: '), error.subarray(1)]);
 }

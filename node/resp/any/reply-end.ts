@@ -43,3 +43,5 @@ export function replyEnd(bytes: Uint8Array, start: number): number {
   }
   return at;
 }
+
+export const isErrorReply = (reply: Uint8Array): boolean => reply[0] === minus;

@@ -6,7 +6,7 @@ import { type CommandRow, commands } from '../../engine/redis-commands.ts';
 import type { CommandReader } from './command-reader.ts';
 import { encodeCommand } from './encode-command.ts';
 import { errorOfWrite } from './partial-writes.ts';
-import { replyEnd } from './reply-end.ts';
+import { isErrorReply, replyEnd } from './reply-end.ts';
 
 /** The keys of a command that are in one slot. */
 export interface SlotPart {
@@ -24,14 +24,11 @@ export interface SplitCommand {
 
 type Merge = (replies: readonly Uint8Array[], parts: readonly SlotPart[]) => Uint8Array;
 
-const minus = 0x2d;
-const isError = (reply: Uint8Array): boolean => reply[0] === minus;
-
 /** The sum of all numbers, or the first error. */
 export const addNumbers: Merge = (replies) => {
   let sum = 0;
   for (const reply of replies) {
-    if (isError(reply)) return reply;
+    if (isErrorReply(reply)) return reply;
     sum += numberOf(reply);
   }
   return Buffer.from(`:${sum}\r\n`);
@@ -39,14 +36,14 @@ export const addNumbers: Merge = (replies) => {
 
 /** The lowest number, or the first error. */
 export const lowestNumber: Merge = (replies) =>
-  replies.find(isError) ?? Buffer.from(`:${Math.min(...replies.map(numberOf))}\r\n`);
+  replies.find(isErrorReply) ?? Buffer.from(`:${Math.min(...replies.map(numberOf))}\r\n`);
 
 /** The first error, or else the first reply. */
-const firstError: Merge = (replies) => replies.find(isError) ?? (replies[0] as Uint8Array);
+const firstError: Merge = (replies) => replies.find(isErrorReply) ?? (replies[0] as Uint8Array);
 
 /** An array with the values in the order of the keys, or the first error. */
 const orderValues: Merge = (replies, parts) => {
-  const error = replies.find(isError);
+  const error = replies.find(isErrorReply);
   if (error !== undefined) return error;
   const values: Uint8Array[] = [];
   for (const [index, { places }] of parts.entries()) {
