@@ -89,12 +89,13 @@ function secretPositions(name: string): ReadonlySet<number> {
   const { count } = reader;
   if (name === 'AUTH') return new Set(Array.from({ length: count - 1 }, (_, index) => index + 1));
   if (name !== 'HELLO') return noSecrets;
+  const positions = new Set<number>();
   for (let index = 2; index < count; index++) {
     const option = word(reader.argument(index));
-    if (option === 'AUTH') return new Set([index + 1, index + 2]);
+    if (option === 'AUTH') positions.add(++index).add(++index);
     if (option === 'SETNAME') index++;
   }
-  return noSecrets;
+  return positions;
 }
 
 /** Returns the database that is selected after the command in the reader. */

@@ -21,6 +21,10 @@ const recorded: readonly (readonly [words: Words, shown: string])[] = [
     ['HELLO', '3', 'AUTH', 'default', 'pw', 'SETNAME', 'n'],
     '[0] "HELLO" "3" "AUTH" "(redacted)" "(redacted)" "SETNAME" "n"',
   ],
+  [
+    ['HELLO', '3', 'AUTH', 'default', 'SETNAME', 'AUTH', 'default', 'pw'],
+    '[0] "HELLO" "3" "AUTH" "(redacted)" "(redacted)" "AUTH" "(redacted)" "(redacted)"',
+  ],
   [['HELLO', '2', 'SETNAME', 'AUTH'], '[0] "HELLO" "2" "SETNAME" "AUTH"'],
   [['CONFIG', 'GET', 'port'], ''],
   [['CLIENT', 'LIST'], ''],
