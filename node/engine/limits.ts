@@ -323,6 +323,11 @@ export const engineLimits = {
   changedKeysBytes: 262_144,
   /** Expired records that readers can report before the home thread's next sweep. */
   expiryRingEntries: 1024,
+  /**
+   * Marks of removed keys in each numbered database, with 8 bytes each. Smaller: more removals fail the WATCH of another,
+   * absent key.
+   */
+  removalMarksOfDatabase: 4096,
   /** Length of the address (host:port) in a redirect. */
   redirectBytesMax: 264,
   /** Turns that a thread spins before it sleeps. They take about 10 µs. */

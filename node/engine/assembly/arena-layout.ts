@@ -31,6 +31,7 @@ import {
   LINE_BYTES_MAX,
   OUTPUT_SLACK_BYTES,
   OUTPUT_WINDOW_BYTES,
+  REMOVAL_MARKS_OF_DATABASE,
   SHARDS_MAX,
   TEXT_BYTES,
   THREADS_MAX,
@@ -66,9 +67,8 @@ export const DATABASE_COUNTERS: usize = CELL_COUNTERS + CELL_COUNT * CELL_COUNTE
 export const ARRIVALS: usize = DATABASE_COUNTERS + DATABASES * 8;
 /** Sequences of removals (twin/removal-marks.ts): one for each cell, and many for each numbered database. */
 export const CELL_REMOVALS: usize = ARRIVALS + CELL_COUNT * 4;
-export const MARKS_OF_DATABASE: u32 = 4096;
 export const REMOVAL_MARKS: usize = CELL_REMOVALS + CELL_COUNT * 8;
-export const RINGS: usize = REMOVAL_MARKS + (DATABASES - 1) * MARKS_OF_DATABASE * 8;
+export const RINGS: usize = REMOVAL_MARKS + (DATABASES - 1) * REMOVAL_MARKS_OF_DATABASE * 8;
 export const RING_ENTRY_BYTES: usize = 24;
 export const RING_STRIDE: usize = 128 + EXPIRY_RING_ENTRIES * RING_ENTRY_BYTES;
 export const THREADS: usize = (RINGS + THREADS_MAX * RING_STRIDE + 4095) & ~4095;

@@ -5,8 +5,8 @@
  * Marks only rise, also after a rollback or the loss of a shard. So they can be too high, but never too low. The holder
  * of the shard's mutex raises them before the removal becomes visible.
  */
-import { DATABASES } from '../generated/constants';
-import { CELL_REMOVALS, MARKS_OF_DATABASE, REMOVAL_MARKS } from '../arena-layout';
+import { DATABASES, REMOVAL_MARKS_OF_DATABASE } from '../generated/constants';
+import { CELL_REMOVALS, REMOVAL_MARKS } from '../arena-layout';
 import { databaseOf } from '../memory/key-length';
 import { Cell, idOfCell } from './cell';
 
@@ -31,7 +31,8 @@ export function boundOfRemovals(cell: Cell, length: u32, hash: u64): u64 {
 function markOfKey(length: u32, hash: u64): usize {
   const database = databaseOf(length);
   if (database == 0 || database >= <u32>DATABASES) return 0;
-  return REMOVAL_MARKS + (<usize>((database - 1) * MARKS_OF_DATABASE + (<u32>hash % MARKS_OF_DATABASE)) << 3);
+  const index = (database - 1) * REMOVAL_MARKS_OF_DATABASE + (<u32>hash % REMOVAL_MARKS_OF_DATABASE);
+  return REMOVAL_MARKS + (<usize>index << 3);
 }
 
 function markOfCell(cell: Cell): usize {
