@@ -5,6 +5,7 @@
 
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
+import { chooseOne } from './choose-one.ts';
 import { attacks } from './hostile-clients.ts';
 
 export interface AttackTask {
@@ -17,14 +18,9 @@ const random = seededRandom(seed);
 process.once('disconnect', () => process.exit(0));
 
 for (;;) {
-  const [name, attack] = choose(Object.entries(attacks));
-  const node = choose(ports);
+  const [name, attack] = chooseOne(Object.entries(attacks), random);
+  const node = chooseOne(ports, random);
   process.send?.(`${name}, at node ${ports.indexOf(node)}`);
-  await attack(node);
-}
-
-function choose<Choice>(choices: readonly Choice[]): Choice {
-  const choice = choices[Math.floor(random() * choices.length)];
-  if (choice === undefined) throw new RangeError('there is nothing to choose from');
-  return choice;
+  // An attack uses as many numbers as its time allows, so it gets a generator of its own.
+  await attack(node, seededRandom(random() * 2 ** 31));
 }

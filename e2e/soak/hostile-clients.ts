@@ -9,12 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
 import { localhost } from '@r-db/node/dev/cluster-ports.ts';
 import { GetRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { sendRandomPipelines } from './erratic-clients.ts';
 import { soakLimits } from './limits.ts';
 
 const { hostileConnections, hostileMs } = soakLimits;
 const mebibyte = 1024 * 1024;
 
-type Attack = (ports: NodePorts) => Promise<void>;
+type Attack = (ports: NodePorts, random: () => number) => Promise<void>;
 
 /** All attacks by name, so that a report can name them. */
 export const attacks: Readonly<Record<string, Attack>> = {
@@ -30,6 +31,7 @@ export const attacks: Readonly<Record<string, Attack>> = {
     ),
   'a name of 15 MiB': ({ resp }) =>
     holdConnections(resp, encodeCommand('HELLO', '2', 'SETNAME', 'n'.repeat(15 * mebibyte)), 4),
+  'random pipelines that end abruptly': sendRandomPipelines,
   'idle connections': ({ resp }) => holdConnections(resp, Buffer.alloc(0), 500),
   'patterns that are hard to match': ({ resp }) =>
     holdConnections(

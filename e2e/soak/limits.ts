@@ -5,6 +5,8 @@ const mebibyte = 1024 * 1024;
 export const soakLimits = {
   /** Memory limit of each node. It is the smallest documented one, so that memory is full soon. */
   nodeMemoryBytes: 512 * mebibyte,
+  /** Each further data thread adds this to the limit, so that it doesn't take the room for data. */
+  threadMemoryBytes: 64 * mebibyte,
   /** Longest value. Large values are the hard case for memory management. */
   valueBytesMax: 1_000_000,
   /** Shortest value. It has room for the number of the write, by which a read identifies it. */
@@ -73,6 +75,10 @@ export const soakLimits = {
   hostileConnections: 70,
   /** Time for which a hostile client keeps its connections. */
   hostileMs: 5_000,
+  /** Commands of a random pipeline. This is enough to pass through several states of a connection. */
+  erraticCommandsMax: 40,
+  /** Longest life of its connection. So some end before their replies, and some after them. */
+  erraticStayMs: 20,
   /** Number of printed violations of one kind. Further ones are only counted. */
   violationsShown: 5,
 } as const;

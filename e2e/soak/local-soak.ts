@@ -24,6 +24,7 @@ export interface LocalSoakOptions {
   readonly minutes: number;
   readonly seed: number;
   readonly nodes: number;
+  readonly threads: number;
   readonly compresses: boolean;
   readonly whenFull: EvictionPolicy;
   readonly collections: boolean;
@@ -34,7 +35,9 @@ export interface LocalSoakOptions {
 
 /** Returns the number of violations. */
 export async function soakLocalCluster(options: LocalSoakOptions): Promise<number> {
-  const { seed, persistence, print } = options;
+  const { seed, threads, persistence, print } = options;
+  const memoryLimitBytes =
+    soakLimits.nodeMemoryBytes + (threads - 1) * soakLimits.threadMemoryBytes;
   const random = seededRandom(seed);
   const evicts = options.whenFull !== 'Refuse';
   const findings = new Findings({ print, evicts });
@@ -50,7 +53,8 @@ export async function soakLocalCluster(options: LocalSoakOptions): Promise<numbe
     : undefined;
   await using cluster = await startLocalCluster({
     ports,
-    memoryLimitBytes: soakLimits.nodeMemoryBytes,
+    threads,
+    memoryLimitBytes,
     data: data?.path,
     compresses: options.compresses,
     whenFull: options.whenFull,
@@ -65,7 +69,13 @@ export async function soakLocalCluster(options: LocalSoakOptions): Promise<numbe
   const attacker = fork(join(import.meta.dirname, 'attack.ts'), [JSON.stringify(task)]);
   attacker.on('message', (attack) => findings.observeAttack(`${attack}`));
   try {
-    const soaked = new SoakedProcesses({ cluster, findings, expected, persistence });
+    const soaked = new SoakedProcesses({
+      cluster,
+      findings,
+      expected,
+      persistence,
+      memoryLimitBytes,
+    });
     await soak(soaked, { ...options, random, evicts, findings });
     return findings.total;
   } finally {
@@ -87,12 +97,14 @@ interface Parts {
   /** Names of nodes that an injected fault is about to end. */
   readonly expected: Set<string>;
   readonly persistence: boolean;
+  readonly memoryLimitBytes: number;
 }
 
 class SoakedProcesses implements SoakedCluster<FaultKind> {
   readonly faultKinds: readonly FaultKind[];
   readonly nodes: number;
   readonly shards: number;
+  readonly memoryLimitBytes: number;
   readonly addresses: SoakedCluster['addresses'];
   readonly #parts: Parts;
 
@@ -101,6 +113,7 @@ class SoakedProcesses implements SoakedCluster<FaultKind> {
     this.faultKinds = listLocalFaults(parts);
     this.nodes = parts.cluster.nodes.length;
     this.shards = parts.cluster.shards;
+    this.memoryLimitBytes = parts.memoryLimitBytes;
     this.addresses = {
       resp: this.#addressesOf('resp'),
       any: this.#addressesOf('any'),

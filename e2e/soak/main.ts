@@ -12,6 +12,7 @@ const usage = `npm run soak -- [options]: finds out what stops a cluster
   --minutes N   how long, at least one round of a minute or two (5)
   --seed S      the same seed gives the same plan (chosen and printed)
   --nodes N     nodes of the cluster, 3 to 5 (3)
+  --threads N   data threads of each node, 1 to 8 (1)
   --compress    nodes compress values
   --evict P     full nodes evict keys, by the policy EvictLRU, EvictLFU or EvictTTL
   --collections clients also write queues, hashes, sorted sets and streams; not with --evict
@@ -34,6 +35,7 @@ async function main(): Promise<number> {
       minutes: { type: 'string', default: '5' },
       seed: { type: 'string', default: `${Math.floor(Math.random() * 2 ** 31)}` },
       nodes: { type: 'string', default: '3' },
+      threads: { type: 'string', default: '1' },
       compress: { type: 'boolean', default: false },
       evict: { type: 'string' },
       collections: { type: 'boolean', default: false },
@@ -52,6 +54,7 @@ async function main(): Promise<number> {
     minutes: readNumber('--minutes', values.minutes, [0, 10_080]),
     seed: readNumber('--seed', values.seed, [0, 2 ** 31]),
     nodes: readNumber('--nodes', values.nodes, [3, 5]),
+    threads: readNumber('--threads', values.threads, [1, 8]),
     compresses: values.compress,
     whenFull: readPolicy(values.evict),
     collections: values.collections,

@@ -52,7 +52,7 @@ export async function soak<Kind extends string>(
   const mebibytes = (bytes: number): number => Math.round(bytes / 2 ** 20);
   print(
     `${rounds} rounds, ${operations} successful operations, largest resident memory of a node ` +
-      `${mebibytes(watcher.peakBytes)} of ${mebibytes(soakLimits.nodeMemoryBytes)} MiB`,
+      `${mebibytes(watcher.peakBytes)} of ${mebibytes(cluster.memoryLimitBytes)} MiB`,
   );
   for (const [kind, count] of findings.counts) print(`${count} times: ${kind}`);
 }

@@ -7,6 +7,8 @@ export interface SoakedCluster<Kind extends string = string> {
   readonly nodes: number;
   /** Number of shards at the start of the test. Each gets one writer. */
   readonly shards: number;
+  /** Memory limit of each node. */
+  readonly memoryLimitBytes: number;
   /** Addresses (`host:port`) of the nodes, for each port. */
   readonly addresses: Readonly<Record<'resp' | 'any' | 'grpc', readonly string[]>>;
   observe(): Promise<Observation>;

@@ -33,6 +33,7 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
   readonly faultKinds: readonly FaultKind[];
   readonly nodes: number;
   readonly shards: number;
+  readonly memoryLimitBytes = soakLimits.nodeMemoryBytes;
   readonly addresses: SoakedCluster['addresses'];
   readonly #cluster: FaultCluster;
   readonly #findings: Findings;

@@ -7,8 +7,10 @@ import type { ObservedProcess, ObservedShard, SoakedCluster } from './soaked-clu
 
 const mebibyte = 1024 * 1024;
 
+type WatchedCluster = Pick<SoakedCluster, 'observe' | 'memoryLimitBytes'>;
+
 export class Watcher implements AsyncDisposable {
-  readonly #cluster: Pick<SoakedCluster, 'observe'>;
+  readonly #cluster: WatchedCluster;
   readonly #findings: Findings;
   readonly #stop = new AbortController();
   readonly #watching: Promise<void>;
@@ -16,7 +18,7 @@ export class Watcher implements AsyncDisposable {
   #shards: readonly ObservedShard[] = [];
   #peakBytes = 0;
 
-  constructor(cluster: Pick<SoakedCluster, 'observe'>, findings: Findings) {
+  constructor(cluster: WatchedCluster, findings: Findings) {
     this.#cluster = cluster;
     this.#findings = findings;
     this.#watching = this.#watch();
@@ -44,10 +46,11 @@ export class Watcher implements AsyncDisposable {
   }
 
   #checkProcess({ name, pid, residentBytes }: ObservedProcess): void {
+    const { memoryLimitBytes } = this.#cluster;
     this.#peakBytes = Math.max(this.#peakBytes, residentBytes);
-    if (residentBytes <= soakLimits.nodeMemoryBytes || this.#overLimit.has(pid)) return;
+    if (residentBytes <= memoryLimitBytes || this.#overLimit.has(pid)) return;
     this.#overLimit.add(pid);
-    const [is, limit] = [residentBytes, soakLimits.nodeMemoryBytes].map((each) => each / mebibyte);
+    const [is, limit] = [residentBytes, memoryLimitBytes].map((each) => each / mebibyte);
     this.#findings.add('resident memory above the limit', `${name}: ${is} MiB of ${limit}`);
   }
 

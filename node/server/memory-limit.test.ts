@@ -3,6 +3,7 @@
  * hostile clients at the same time. The kernel must not end it.
  */
 import { attacks } from '@r-db/e2e/soak/hostile-clients.ts';
+import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { freePort } from '../dev/free-ports.ts';
@@ -79,7 +80,9 @@ describe('a node in a container of 512 MiB', function () {
       ...{ metrics: Number(metrics), peer },
     };
     let areDone = false;
-    const done = Promise.all(Object.values(attacks).map((attack) => attack(ports))).finally(() => {
+    const done = Promise.all(
+      Object.values(attacks).map((attack) => attack(ports, seededRandom(1))),
+    ).finally(() => {
       areDone = true;
     });
     // The node must serve other clients in the meantime.
