@@ -128,6 +128,8 @@ export interface Findings {
   readonly passwordProblems: string[];
   /** Why the TLS certificate can't be used. Undefined: it is valid, or there is none. */
   certificateProblem?: string;
+  /** Name of an earlier TLS Secret that is missing, although new pods would still mount it. */
+  lostCertificateSecret?: string;
   /** The valid certificate of the nodes. */
   certificate?: CertificateLifetime;
   /** Names of claims with the data of another cluster. */

@@ -121,4 +121,33 @@ describe('TLS certificates of a cluster', () => {
     expect(mounted()).to.equal(undefined);
     expect(JSON.stringify(world.get(resourceTypes.StatefulSet, 'demo'))).to.contain('demo-auth');
   });
+
+  const required: Tls = { ...tls, clientCertificates: 'Required' };
+  for (const [what, change] of [
+    ['passwords replace certificates', { tls, authentication: 'Password' }],
+    ['the new one is missing, too', { tls: { ...required, secretName: 'typo' }, threads: 2 }],
+  ] as const) {
+    it(`keep all pods if their old Secret is lost and ${what}`, async () => {
+      const { Secret } = resourceTypes;
+      putSecret(authority.issue('demo'));
+      world.edit(Secret, 'demo-tls', (one) => ({
+        ...one,
+        data: { ...one.data, 'ca.crt': 'eA==' },
+      }));
+      const { data } = world.get(Secret, 'demo-tls');
+      const old = world.api.objects.create(Secret, 'default', { metadata: { name: 'old' }, data });
+      const before = { replicationFactor: 3, authentication: 'Disabled' } as const;
+      world.create({ ...before, tls: { ...required, secretName: 'old' } });
+      await world.settle();
+      world.api.objects.delete(Secret, old);
+      world.editSpec(change);
+      await world.settle();
+      expect(world.eventReasons()).not.to.include('ReplacingNode');
+      expect(world.condition('Progressing')?.message).to.include('Secret old exists again');
+      world.editSpec({ ...before, tls: required });
+      await world.settle();
+      expect(mounted()).to.equal('demo-tls');
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+    });
+  }
 });

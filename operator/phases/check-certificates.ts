@@ -4,7 +4,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import type { CertificateLifetime, Context } from '../reconcile-context.ts';
-import { certificateSecretOf } from '../specs/certificates.ts';
+import { certificateSecretOf, mountedCertificateSecret } from '../specs/certificates.ts';
 
 export async function checkCertificates({
   cluster,
@@ -19,6 +19,15 @@ export async function checkCertificates({
   const result = checkSecret(secret, cluster.spec.tls, nowMs);
   if (typeof result === 'string') findings.certificateProblem = `Secret ${name} ${result}`;
   else findings.certificate = result;
+}
+
+/** During a change, the template can keep a Secret that the spec no longer names. */
+export async function checkKeptCertificates({ cluster, findings, tools }: Context): Promise<void> {
+  const name = mountedCertificateSecret(findings.template?.spec);
+  if (name === undefined || name === certificateSecretOf(cluster)) return;
+  const { namespace } = cluster.metadata;
+  const secret = await tools.api.get(resourceTypes.Secret, { namespace, name });
+  if (secret === undefined) findings.lostCertificateSecret = name;
 }
 
 /** Returns the problem, or the lifetime of the valid certificate. */

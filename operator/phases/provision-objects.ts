@@ -30,7 +30,7 @@ import { buildStatefulSet } from '../specs/statefulset.ts';
 import { isOwnClaim } from '../specs/volumes.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
 import { applyStatefulSet } from './apply-statefulset.ts';
-import { checkCertificates } from './check-certificates.ts';
+import { checkCertificates, checkKeptCertificates } from './check-certificates.ts';
 import { isSeedNeeded, templateOf } from './choose-pod-template.ts';
 import { describeVolumes } from './describe-volumes.ts';
 import { ensureCertificates } from './ensure-certificates.ts';
@@ -50,6 +50,7 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
   // The template depends on whether the API server has accepted the ConfigMap.
   const template = templateOf(context, imageOf(context));
   findings.template = template;
+  await checkKeptCertificates(context);
   await ensureOthers(context, view);
   await ensureExternalServices(context);
   await ensureNetworkPolicy(context, view);

@@ -5,6 +5,12 @@ import { certificateSecretOf, mountedCertificateSecret } from '../specs/certific
 /** Returns what must be true before the operator deletes a pod. Undefined: the Secrets are valid. */
 export function awaitedSecretsText({ cluster, findings }: Context): string | undefined {
   if (findings.passwordProblems.length > 0) return 'all users have valid passwords';
+  if (findings.lostCertificateSecret !== undefined) {
+    return (
+      `Secret ${findings.lostCertificateSecret} exists again, because new pods still mount it. ` +
+      'If it is lost, undo the change, and first change only tls.secretName to a valid Secret'
+    );
+  }
   if (findings.certificateProblem === undefined) return undefined;
   const isMounted =
     mountedCertificateSecret(findings.template?.spec) === certificateSecretOf(cluster);
