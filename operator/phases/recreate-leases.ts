@@ -18,6 +18,7 @@ import {
   type RecreatedLeaseInput,
 } from '../plan/plan-recreated-lease.ts';
 import { planStoredLease } from '../plan/plan-stored-lease.ts';
+import { cannotStartNode } from '../plan/pod-health.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -85,8 +86,10 @@ function hasNoCopy(
   shard: number,
 ): boolean {
   const member = node.lease?.content?.member;
-  // A pod without a host has never run, and may never answer.
-  if (member === undefined) return node.pod?.spec?.nodeName === undefined;
+  if (member === undefined) {
+    // Such a pod has no process, and may never answer.
+    return node.pod?.spec?.nodeName === undefined || cannotStartNode(node.pod);
+  }
   const state = memberState(member, observed, { history: tools.history, nowMs });
   if (state.kind !== 'vanished') return state.kind === 'gone';
   if (acceptance.shards.has(shard)) return true;

@@ -1,6 +1,7 @@
 /** Describes the health of a pod, from its status. */
 import type { ContainerStatus, Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
+import { nodeContainer } from '../object-names.ts';
 
 /** Reasons of waiting containers that don't disappear without help. */
 const failingReasons = new Set([
@@ -27,6 +28,15 @@ export function isReady(pod: Pod | undefined): boolean {
  */
 export function mayRun(pod: Pod | undefined): pod is Pod {
   return pod !== undefined && pod.status?.phase !== undefined && pod.status.phase !== 'Pending';
+}
+
+/**
+ * True if the kubelet can't start the container of the node, for example without its image. The phase
+ * Pending doesn't prove that: it lags behind each start, and a sidecar can cause it.
+ */
+export function cannotStartNode({ status }: Pod): boolean {
+  const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  return failingReasons.has(container?.state?.waiting?.reason ?? '');
 }
 
 export function mountsSecret(pod: Pod, secretName: string): boolean {
