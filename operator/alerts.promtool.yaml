@@ -23,7 +23,8 @@ tests:
     input_series:
       - {series: 'rdb_operator_leader{pod="operator"}', values: '1x200'}
       - {series: 'rdb_operator_condition{cluster="demo",type="Available",reason="Creating"}', values: '0x10 _x50'}
-      - {series: 'rdb_operator_condition{cluster="demo",type="Available",reason="ShardsWithoutLeader"}', values: '_x10 0x50'}
+      - {series: 'rdb_operator_condition{cluster="demo",type="Available",reason="ShardsWithoutLeader"}', values: '_x10 0x2 stale'}
+      - {series: 'rdb_operator_condition{cluster="demo",type="Available",reason="NotEnoughInSync"}', values: '_x13 0x50'}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -109,7 +110,8 @@ tests:
     input_series:
       - {series: 'rdb_operator_leader{pod="operator"}', values: '1x200'}
       - {series: 'rdb_operator_condition{cluster="demo",type="CertificateValid",reason="Valid"}', values: '1x20 _x50'}
-      - {series: 'rdb_operator_condition{cluster="demo",type="CertificateValid",reason="ExpiresSoon"}', values: '_x20 1x50'}
+      - {series: 'rdb_operator_condition{cluster="demo",type="CertificateValid",reason="ExpiresSoon"}', values: '_x20 1x9 stale'}
+      - {series: 'rdb_operator_condition{cluster="demo",type="CertificateValid",reason="Invalid"}', values: '_x30 0x40'}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -141,7 +143,8 @@ tests:
     interval: 1m
     input_series:
       - {series: 'rdb_operator_leader{pod="operator"}', values: '1x200'}
-      - {series: 'rdb_operator_condition{cluster="demo",type="Degraded",reason="HostsLost"}', values: '1x60'}
+      - {series: 'rdb_operator_condition{cluster="demo",type="Degraded",reason="HostsLost"}', values: '1x2 stale'}
+      - {series: 'rdb_operator_condition{cluster="demo",type="Degraded",reason="NodesUnhealthy"}', values: '_x3 1x60'}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 4m}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -1,5 +1,6 @@
 # Alerts for Prometheus. Use this file in `rule_files`, or set metrics.prometheusRule.enabled in the chart.
 # docs/runbook.md explains each alert, and a test compares both. operator/alerts.promtool.yaml tests when they fire.
+# Alerts for several reasons of a condition drop the label `reason`. Otherwise each new reason would restart `for`.
 groups:
   - name: r-db-data
     rules:
@@ -14,12 +15,12 @@ groups:
           summary: "Shards of {{ $labels.cluster }} lost every copy and restarted with empty data"
           runbook: docs/runbook.md#rdbdatalost
       - alert: RDbUnavailable
-        expr: rdb_operator_condition{type="Available", reason!~"Creating|Hibernating"} == 0
+        expr: max without (reason) (rdb_operator_condition{type="Available", reason!~"Creating|Hibernating"}) == 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "Some shards of {{ $labels.cluster }} have no leader, or refuse writes: {{ $labels.reason }}"
+          summary: "Some shards of {{ $labels.cluster }} have no leader, or refuse writes"
           runbook: docs/runbook.md#rdbunavailable
       - alert: RDbMemoryFull
         expr: rdb_memory_bytes{kind="used"} / ignoring(kind) rdb_memory_bytes{kind="writable"} * (1 - rdb_evicts_keys) >= 0.95
@@ -79,7 +80,7 @@ groups:
           summary: "{{ $labels.pod }} has {{ $value | humanizePercentage }} of the connections that it accepts"
           runbook: docs/runbook.md#rdbconnectionshigh
       - alert: RDbCertificateExpires
-        expr: rdb_operator_condition{type="CertificateValid", reason!="Valid"} >= 0
+        expr: max without (reason) (rdb_operator_condition{type="CertificateValid", reason!="Valid"}) >= 0
         for: 15m
         labels:
           severity: warning
@@ -105,12 +106,12 @@ groups:
   - name: r-db-operation
     rules:
       - alert: RDbDegraded
-        expr: rdb_operator_condition{type="Degraded"} == 1
+        expr: max without (reason) (rdb_operator_condition{type="Degraded"}) == 1
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.cluster }} has a fault: {{ $labels.reason }}"
+          summary: "{{ $labels.cluster }} has a fault, which its condition Degraded describes"
           runbook: docs/runbook.md#rdbdegraded
       - alert: RDbChangeStuck
         expr: max without (reason) (rdb_operator_condition{type="Ready", reason!="Hibernating"}) == 0
