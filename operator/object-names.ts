@@ -75,6 +75,8 @@ export const tlsDirectory = '/etc/rdb-tls';
 /** Mount path of the volume with the data of a node. */
 export const dataDirectory = '/var/lib/rdb';
 export const nodeContainer = 'node';
+/** Name of the container in the pods of Jobs. Webhooks can add others. */
+export const jobContainer = 'job';
 export const hashSeedEntry = 'RDB_HASH_SEED';
 export const peerKeyEntry = 'RDB_PEER_KEY';
 

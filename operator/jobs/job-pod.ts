@@ -11,7 +11,7 @@ import type {
 } from '@kubernetes/client-node';
 import { labelNames } from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
-import { configDirectory, objectNames, ownedLabels, ports } from '../object-names.ts';
+import { configDirectory, jobContainer, objectNames, ownedLabels, ports } from '../object-names.ts';
 import type { RDbCluster, SecretEntry, SpecJobs } from '../rdbcluster.ts';
 import { addCertificates, certificateSecretOf } from '../specs/certificates.ts';
 import { addPasswords, wantedPasswords } from '../specs/passwords.ts';
@@ -65,7 +65,7 @@ export function buildJobSpec(
   const { labels, annotations, nodeSelector, resources, ca } = spec.jobs ?? {};
   const issuers = trustIssuers(ca);
   const container = {
-    name: 'job',
+    name: jobContainer,
     image: program.image,
     ...(spec.imagePullPolicy === undefined ? {} : { imagePullPolicy: spec.imagePullPolicy }),
     args: [...program.args],

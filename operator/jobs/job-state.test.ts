@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { reasonIn } from './job-state.ts';
+import { readJobState, reasonIn } from './job-state.ts';
 
 const logs: readonly (readonly [what: string, log: string, reason: string | undefined])[] = [
   ['an error', 'reading\nrdb backup: the bucket is missing\n', 'the bucket is missing'],
@@ -28,4 +28,16 @@ describe('the reason why a Job has failed', () => {
       expect(reasonIn(log)).to.equal(reason);
     });
   }
+
+  it('comes from its own container, and not from a sidecar', () => {
+    const conditions = [{ type: 'Failed', status: 'True' }];
+    const job = { metadata: { uid: 'a' }, status: { conditions } };
+    const containerStatuses = [
+      { name: 'istio-proxy', state: { terminated: { exitCode: 0 } } },
+      { name: 'job', state: { terminated: { exitCode: 1, message: 'no bucket' } } },
+    ];
+    const metadata = { ownerReferences: [{ uid: 'a', controller: true }] };
+    const pod = { metadata, status: { phase: 'Failed', containerStatuses } };
+    expect(readJobState(job as never, [pod as never]).output).to.equal('no bucket');
+  });
 });

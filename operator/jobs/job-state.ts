@@ -1,6 +1,7 @@
 /** Reads the state of a Job, and what the program in its pod has reported. */
 import type { V1JobStatus } from '@kubernetes/client-node';
 import { controllerOf, type KubernetesObject, type Pod } from '../kubernetes-objects.ts';
+import { jobContainer } from '../object-names.ts';
 import { isTerminating } from '../plan/pod-health.ts';
 
 export interface JobState {
@@ -66,7 +67,8 @@ export function createdMs({ metadata }: KubernetesObject): number {
 }
 
 function outputOf(pod: Pod | undefined): string | undefined {
-  const { reason, message } = pod?.status?.containerStatuses?.[0]?.state?.terminated ?? {};
+  const container = pod?.status?.containerStatuses?.find(({ name }) => name === jobContainer);
+  const { reason, message } = container?.state?.terminated ?? {};
   // Then the program had no time to log the reason.
   return reason === 'OOMKilled' ? 'its pod needs more memory (OOMKilled)' : message?.trim();
 }
