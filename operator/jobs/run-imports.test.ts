@@ -123,4 +123,19 @@ describe('imports', () => {
       message: 'The cluster was deleted',
     });
   });
+
+  for (const phase of ['Following', 'TakingOver']) {
+    it(`stay in the phase ${phase} while their pod does not answer`, async () => {
+      world.create();
+      world.createImport({ server });
+      await world.settle();
+      setPodAddress();
+      world.importProgress = JSON.stringify({ phase, keys: 7 });
+      await world.settle();
+      world.importProgress = undefined;
+      await world.settle();
+      expect(conditionOf()?.reason).to.equal(phase);
+      expect(statusOf().keys).to.equal(7);
+    });
+  }
 });

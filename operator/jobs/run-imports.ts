@@ -112,7 +112,7 @@ async function startImport(
     const imported =
       known === undefined
         ? importCondition('Imported', 'ImportFailed', text)
-        : importCondition('Imported', 'Copying');
+        : importCondition('Imported', lastPhaseOf(source));
     return { ...progressOf(source), job: name, imported };
   }
   const obstacle = findObstacle(context, busy);
@@ -160,8 +160,7 @@ async function judgeJob(
   requestRecheck(findings, limits.importProgressMs);
   const address = state.pod?.status?.podIP;
   const answer = parseProgress(address && (await tools.fetchImportProgress(address)));
-  const before = source.status?.conditions?.[0]?.reason;
-  const phase = answer?.phase ?? (before === 'Following' ? before : 'Copying');
+  const phase = answer?.phase ?? lastPhaseOf(source);
   return { ...judged, ...answer?.progress, imported: importCondition('Imported', phase) };
 }
 
@@ -173,6 +172,9 @@ async function orderCutOver(tools: Tools, pod: KubernetesObject | undefined): Pr
 }
 
 const phases = ['Copying', 'Following', 'TakingOver'] as const;
+
+const lastPhaseOf = ({ status }: RDbImport) =>
+  phases.find((phase) => phase === status?.conditions?.[0]?.reason) ?? 'Copying';
 
 /** Reads the page or the result of the program. Other pods could answer, so it trusts no type. */
 function parseProgress(text: string | undefined) {
