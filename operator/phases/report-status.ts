@@ -1,5 +1,5 @@
 /**
- * Sends Events for changed conditions, then updates the status. Writes nothing if nothing has
+ * Updates the status, and sends Events for changed conditions. Writes nothing if nothing has
  * changed.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
@@ -9,6 +9,7 @@ import type { EventReason } from '../event-reasons.ts';
 import type { NewEvent } from '../event-recorder.ts';
 import { annotations } from '../object-names.ts';
 import { buildStatus } from '../plan/build-status.ts';
+import { isNewCluster } from '../plan/current-assignments.ts';
 import { approvalOf } from '../plan/rebalance-proposal.ts';
 import { copiesOf } from '../plan/serving-copies.ts';
 import {
@@ -35,16 +36,31 @@ export async function reportStatus(context: Context): Promise<RDbClusterStatus> 
   recordMoves(context);
   const status = buildStatus(context);
   if (!isSame(context.observed.cluster.status, status)) {
-    for (const event of eventsOf(context.cluster, status)) {
+    const events = eventsOf(context.cluster, status);
+    const outage = events.find((event) => isAboutOutage(context.cluster, event));
+    for (const event of events.filter((one) => one !== outage)) {
       await context.tools.events.record(cluster, event);
     }
     const changed = asObject({ ...cluster, status });
-    await tryWrite(context, changed, () =>
+    const written = await tryWrite(context, changed, () =>
       context.tools.api.replace(resourceTypes.RDbCluster, changed, 'status'),
     );
+    if (outage !== undefined && written !== undefined) {
+      // Times of conditions have whole seconds, and outages can be shorter.
+      const occasion = `${written.metadata.resourceVersion}`;
+      await context.tools.events.record(cluster, { ...outage, occasion });
+    }
   }
   if (reported !== undefined) await saveReportedGenerations(context, reported);
   return status;
+}
+
+/**
+ * These Events follow the write of the status. If that fails, no later reconcile knows about the outage,
+ * and none would report its end. Other Events come first, so that a crash can't lose them.
+ */
+function isAboutOutage(cluster: RDbCluster, { reason }: NewEvent): boolean {
+  return !isNewCluster(cluster) && (reason === 'Unavailable' || reason === 'Available');
 }
 
 /** The status contains the approval now. Later proposals need their own. */
@@ -175,6 +191,8 @@ export function eventsOf(cluster: RDbCluster, status: RDbClusterStatus): NewEven
     const after = conditionOfType(status.conditions, condition);
     if (after?.reason !== reason || before?.reason === reason) return [];
     if (rule.before !== undefined && rule.before !== before?.reason) return [];
+    // A running cluster has this reason while its StatefulSet is being replaced.
+    if (event === 'Creating' && !isNewCluster(cluster)) return [];
     const occasion = `${before?.reason ?? 'none'} ${before?.lastTransitionTime ?? ''}`;
     return [{ reason: event, type, message: rule.message?.(status) ?? after.message, occasion }];
   });
