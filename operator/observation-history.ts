@@ -33,6 +33,7 @@ export class ObservationHistory {
   readonly #reportedGenerations = new Map<string, string>();
   readonly #grants = new Map<string, readonly Grant[]>();
   readonly #lostGenerations = new Map<string, number>();
+  readonly #hibernatedGenerations = new Map<string, number>();
   readonly #lossCounts = new Map<string, number>();
   readonly #loads = new Map<string, LoadHistory>();
 
@@ -122,6 +123,18 @@ export class ObservationHistory {
 
   countLosses(clusterUid: string): number {
     return this.#lossCounts.get(clusterUid) ?? 0;
+  }
+
+  /** Records that a generation of a shard has ended because its cluster hibernates. */
+  recordHibernation(
+    clusterUid: string,
+    { shard, generation }: Record<'shard' | 'generation', number>,
+  ): void {
+    setBounded(this.#hibernatedGenerations, `${clusterUid}/${shard}`, generation);
+  }
+
+  hibernatedGeneration(clusterUid: string, shard: number): number | undefined {
+    return this.#hibernatedGenerations.get(`${clusterUid}/${shard}`);
   }
 
   /** Adds a sample of a cluster's load, and returns the samples of the last `keepMs`. */

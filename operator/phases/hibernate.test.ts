@@ -227,4 +227,25 @@ describe('hibernation', () => {
     await world.settle();
     expect(world.reasonOf('Ready')).to.equal('AwaitingRestore');
   });
+
+  it('ends without an Event about a failover, which a later failure still has', async () => {
+    const settleReported = async () => {
+      await world.settle();
+      world.offsetMs += limits.failoverSettledMs;
+      await world.settle();
+    };
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    await world.reconcile();
+    for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
+    await world.settle();
+    world.editSpec({ hibernate: false });
+    await settleReported();
+    expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('Failover');
+    world.offsetMs += limits.resetReportedMs;
+    for (const { metadata } of pods()) world.kubernetes.restartContainer(metadata.name);
+    await settleReported();
+    expect(world.eventReasons()).to.include('Failover');
+  });
 });

@@ -21,6 +21,7 @@ import { updateStoppedVolumes } from './manage-volumes.ts';
 export async function hibernate(context: Context, view: View): Promise<boolean> {
   if (!isHibernating(context)) return false;
   const { cluster, observed, findings, tools } = context;
+  recordStoppedShards(context);
   // The volumes are unreadable without its hash seed, and no running node could restore that.
   await ensurePeerSecret(context);
   await updateStoppedVolumes(context);
@@ -46,6 +47,15 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   };
   await tryWrite(context, set, () => tools.api.replace(resourceTypes.StatefulSet, stopped));
   return true;
+}
+
+function recordStoppedShards({ cluster, observed, tools }: Context): void {
+  if (observed.nodes.some(({ pod }) => pod !== undefined)) return;
+  for (const [shard, { content }] of observed.shards) {
+    if (content === undefined) continue;
+    const { generation } = content;
+    tools.history.recordHibernation(cluster.metadata.uid, { shard, generation });
+  }
 }
 
 /**

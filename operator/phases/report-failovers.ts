@@ -92,6 +92,7 @@ export async function reportFailovers(context: Context): Promise<void> {
     findings.failovers.push(failover);
     // Kubernetes deletes Events after a while, and would accept the same one again.
     if (isKnown || nowMs - Date.parse(lastTime) > limits.eventAgeMaxMs) continue;
+    if (endsHibernation(context, group)) continue;
     await tools.events.record(cluster, {
       reason: 'Failover',
       type: 'Warning',
@@ -99,6 +100,17 @@ export async function reportFailovers(context: Context): Promise<void> {
       occasion: `${node} ${cause} ${firstTime}`,
     });
   }
+}
+
+/** True if the shards continue with the copies that they had during a hibernation. */
+function endsHibernation({ observed, cluster, tools }: Context, group: FailoverGroup): boolean {
+  if (group.failover.cause !== recoveryCause) return false;
+  return group.shards.every((shard) => {
+    const { generation = 0, recoverFrom } = observed.shards.get(shard)?.content ?? {};
+    // The next generation begins when the copy is loaded.
+    const stored = recoverFrom === undefined ? generation - 1 : generation;
+    return stored === tools.history.hibernatedGeneration(cluster.metadata.uid, shard);
+  });
 }
 
 function failoverText({ observed }: Context, { failover, shards }: FailoverGroup): string {
