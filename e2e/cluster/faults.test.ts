@@ -71,7 +71,8 @@ describe('rules of a network cut', () => {
       expect(() => dropRules({ from, to })).to.throw(message);
     }
     expect(() => dropRules({ from: '10.1.1.1', to: 'n1' })).to.throw('no place "10.1.1.1"');
-    expect(() => dropRules({ from: 'api', to: 'all' })).to.throw('no place "api"');
+    expect(() => dropRules({ from: 'api', to: 'all' })).to.throw('for each host');
+    expect(() => dropRules({ from: 'all', to: 'api' })).to.throw('for each host');
     expect(() => dropRules({ from: 'n1', to: 'n1' })).to.throw('the same place');
   });
 

@@ -77,6 +77,11 @@ export async function cutsInForce(): Promise<readonly Cut[]> {
  */
 export function dropRules({ from, to }: Cut): readonly DropRule[] {
   if (from === to) throw new ClusterError(`cut: ${from} and ${to} are the same place`);
+  if ([from, to].every((place) => place === 'api' || place === 'all')) {
+    throw new ClusterError(
+      'cut: one place must be a host or a pod; run "cut api HOST" for each host',
+    );
+  }
   const comment = ['-m', 'comment', '--comment', `rdb-cut:${from}:${to}`];
   if (from === 'all') {
     const target = targetOf(to);
