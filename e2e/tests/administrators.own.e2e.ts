@@ -92,12 +92,17 @@ describe('administrators', function administrators() {
       metadata: { name: 'team', namespace },
     };
     await apply({ ...quota, spec: { hard: { 'limits.memory': '600Mi' } } });
+    // The API server enforces a quota only after its controller has written the status.
+    const isCounted = 'jsonpath={.status.used.limits\\.memory}=0';
+    await wait(isCounted, againMs / 1000, ...inNamespace, 'resourcequota/team');
     const object = demoObject();
     const metadata = { name: 'quota', namespace };
     await apply({ ...object, metadata, spec: { ...object.spec, ...small } });
-    expect(await waitForReason('quota', 'Degraded', 'PodsNotCreated')).to.match(
-      /exceeded quota: team/,
-    );
+    // The operator can miss the pods before the StatefulSet controller has reported the reason.
+    await waitUntil('the condition names the quota', againMs, async () => {
+      const message = await waitForReason('quota', 'Degraded', 'PodsNotCreated');
+      return /exceeded quota: team/.test(message) || message;
+    });
     await kubectl('delete', 'resourcequota', 'team', ...inNamespace);
     await ready('quota');
   });
