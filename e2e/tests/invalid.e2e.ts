@@ -26,6 +26,8 @@ const wrongStores = (specOf: (store: object) => Row['spec']): Row[] =>
     message: new RegExp(`s3\\.${field}.* ${field} is a \\w+ such as`),
   }));
 
+const user = { name: 'app', passwordSecret: { name: 'login', key: 'password' } };
+
 const rows: readonly Row[] = [
   {
     why: 'an unknown field',
@@ -67,6 +69,16 @@ const rows: readonly Row[] = [
     why: 'a port in a name for the certificate',
     spec: { tls: { mode: 'Managed', hosts: ['redis.example.com:6379'] } },
     message: /each of tls\.hosts must be a DNS name or an IP address, without a port/,
+  },
+  {
+    why: 'a mail address for the name of a user',
+    spec: { users: [{ ...user, name: 'me@example.com' }] },
+    message: /users\[0\]\.name.*a user has a name such as my-app/,
+  },
+  {
+    why: 'a pattern of keys with two stars',
+    spec: { users: [{ ...user, keys: ['app:*:*'] }] },
+    message: /users\[0\]\.keys\[0\].*a pattern of keys has at most one \*/,
   },
   {
     why: 'TLS without a certificate',

@@ -1872,7 +1872,12 @@ spec:
                       name:
                         description: Name for the login. Clients that send only a password are the user `default`.
                         type: string
-                        pattern: '^[A-Za-z0-9_][A-Za-z0-9_.-]{0,62}$'
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[A-Za-z0-9_][A-Za-z0-9_.-]{0,62}$')
+                            message: >-
+                              a user has a name such as my-app: only A-Z, a-z, 0-9, _, . and -, without . or -
+                              at its start
                       passwordSecret:
                         description: Where the password is, in the namespace of the cluster.
                         type: object
@@ -1908,7 +1913,11 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 256
-                          pattern: '^[!-)+-~]*\*?[!-)+-~]*$'
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[!-)+-~]*[*]?[!-)+-~]*$')
+                              message: >-
+                                a pattern of keys has at most one *, and only printable ASCII characters without
+                                blanks; write several patterns as several entries
                       database:
                         description: >-
                           The only database of this user. A login selects it, and the user can't leave it. So each
