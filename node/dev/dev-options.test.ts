@@ -17,6 +17,7 @@ describe('options of the local cluster', () => {
       replicationFactor: 3,
       totalLoss: 'Reset',
       password: undefined,
+      settings: {},
       whenFull: 'Refuse',
       transactions: 'OneSlot',
       data: undefined,
@@ -33,6 +34,11 @@ describe('options of the local cluster', () => {
     expect(options.replicationFactor).to.equal(1);
   });
 
+  it('collects settings for the nodes', () => {
+    const { settings } = readOptions(['--set', 'RDB_PASSWORD=a=b', '--set=RDB_USERS=[]']);
+    expect(settings).to.deep.equal({ RDB_PASSWORD: 'a=b', RDB_USERS: '[]' });
+  });
+
   it('for a debugger and for profiles are read', () => {
     const options = readOptions(['--inspect', '9229', '--node-options=--cpu-prof --no-warnings']);
     expect(options.inspect).to.equal(9229);
@@ -46,6 +52,7 @@ describe('options of the local cluster', () => {
     [['--shards', '2000'], '--shards 2000: it must be a whole number from 1 to 1024'],
     [['--inspect', '0'], '--inspect 0: it must be a whole number from 1 to 65520'],
     [['--password', ''], '--password: it must have 1 to 512 characters'],
+    [['--set', 'users'], '--set users: it must have the form RDB_NAME=VALUE'],
     [['--data', ''], '--data: it must be the path of a folder'],
     [['--port', 'http'], '--port http: it must be a whole number from 1 to 65535'],
     [['--when-full', 'LRU'], '--when-full LRU: it must be one of Refuse, EvictLRU'],

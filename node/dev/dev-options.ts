@@ -22,6 +22,8 @@ export interface DevOptions {
   readonly transactions: 'OneSlot' | 'PerSlot';
   /** Folder for the data. Undefined: it exists only in memory. */
   readonly data: string | undefined;
+  /** Further environment variables of all nodes. They override the other options. */
+  readonly settings: Readonly<Record<string, string>>;
   /** Port of the first node's inspector; the others follow. */
   readonly inspect: number | undefined;
   /** Options of Node.js for the nodes, but not for this process. */
@@ -44,6 +46,7 @@ export const usage = `npm start -- [options]: a cluster of r_db on this machine,
   --when-full W    what happens to writes when memory is full: Refuse (default), EvictLRU, EvictLFU or EvictTTL
   --transactions W PerSlot: MULTI can use keys in several slots, with one transaction for each slot (OneSlot)
   --data DIR       keep the data in this folder, and continue with the data that it contains
+  --set NAME=VALUE a setting of docs/configuration.md for all nodes, such as RDB_MEMORY_LIMIT=1Gi; repeatable
   --inspect P      nodes open their inspectors for a debugger: the first at port P, the others follow
   --node-options=O options of Node.js for the nodes, with blanks between: --node-options='--cpu-prof --cpu-prof-dir=build'
   --verbose        every log line, not only warnings
@@ -97,6 +100,7 @@ export function readOptions(argv: readonly string[]): DevOptions {
     whenFull,
     transactions,
     data: readFolder(values.data),
+    settings: Object.fromEntries((values.set ?? []).map(readSetting)),
     inspect: inspectorPort(values.inspect),
     nodeOptions: (values['node-options'] ?? '').split(' ').filter((option) => option !== ''),
     verbose: values.verbose ?? false,
@@ -119,6 +123,7 @@ function parseOptions(argv: readonly string[]) {
         'when-full': { type: 'string' },
         transactions: { type: 'string' },
         data: { type: 'string' },
+        set: { type: 'string', multiple: true },
         inspect: { type: 'string' },
         'node-options': { type: 'string' },
         verbose: { type: 'boolean' },
@@ -138,6 +143,13 @@ function readPassword(text: string | undefined): string | undefined {
 function readFolder(text: string | undefined): string | undefined {
   if (text === '') throw new LocalClusterError('--data: it must be the path of a folder');
   return text === undefined ? undefined : resolve(text);
+}
+
+/** The nodes check the name and the value. */
+function readSetting(text: string): [name: string, value: string] {
+  const [, name, value] = /^(RDB_\w+)=(.*)$/s.exec(text) ?? [];
+  if (name !== undefined && value !== undefined) return [name, value];
+  throw new LocalClusterError(`--set ${text}: it must have the form RDB_NAME=VALUE`);
 }
 
 function inspectorPort(text: string | undefined): number | undefined {

@@ -35,6 +35,7 @@ async function run(): Promise<void> {
     settings: {
       RDB_TRANSACTIONS: options.transactions,
       ...(options.password === undefined ? {} : { RDB_PASSWORD: options.password }),
+      ...options.settings,
     },
     whenFull: options.whenFull,
     data: options.data,
