@@ -1,7 +1,8 @@
 /** Decides which connections and tunnels get one of the limited places of the gRPC port. */
+import type { Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import { WaitingLogins } from '../access/waiting-logins.ts';
-import { tunnelsShare } from './limits.ts';
+import { endedSessionMs, tunnelsShare } from './limits.ts';
 
 /** The same for a socket, for TLS on it, and for its HTTP/2 session. */
 type Peer = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress'>;
@@ -17,6 +18,7 @@ export interface PlacesOptions {
 export class ConnectionPlaces {
   readonly #options: PlacesOptions;
   readonly #open = new Map<string, Socket>();
+  readonly #sessions = new Map<string, { readonly session: Http2Session; endedMs?: number }>();
   readonly #waiting = new WaitingLogins<string>();
 
   constructor(options: PlacesOptions) {
@@ -61,6 +63,23 @@ export class ConnectionPlaces {
     for (const name of this.#waiting.ofAddress(address)) this.#close(name);
   }
 
+  watchSession(session: Http2Session): void {
+    const name = nameOf(session.socket);
+    if (this.#open.has(name)) this.#sessions.set(name, { session });
+  }
+
+  /**
+   * Closes the sockets of sessions that have ended. Node.js waits without a limit for the client's end, and for its own
+   * last write. With TLS, that write can stay incomplete after a reset, and the session emits no event.
+   */
+  closeEnded(nowMs: number): void {
+    for (const [name, watched] of this.#sessions) {
+      if (!watched.session.destroyed) continue;
+      watched.endedMs ??= nowMs;
+      if (nowMs - watched.endedMs >= endedSessionMs) this.#close(name);
+    }
+  }
+
   #makeRoom(places: number): boolean {
     const { connectionsMax, perTunnel, countTunnels, needsLogin } = this.#options;
     while (this.#open.size + countTunnels() * perTunnel + places > connectionsMax) {
@@ -74,6 +93,7 @@ export class ConnectionPlaces {
   #close(name: string): void {
     this.#open.get(name)?.destroy();
     this.#open.delete(name);
+    this.#sessions.delete(name);
     this.#waiting.delete(name);
   }
 }

@@ -165,6 +165,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   const sweep = setInterval(() => {
     memory.cutOffLate();
     strangers.cutOffLate();
+    places.closeEnded(monotonicMs());
   }, callSweepMs).unref();
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const tls = options.certificates && new TlsAcceptor(options.certificates, ['h2']);
@@ -174,7 +175,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     readsRequests: (path) => !path.startsWith(ownServices),
     onFlood: (address) => places.closeStrangers(address),
   });
-  http2ServerOf(server).on('session', (session) => floods.watchSession(session));
+  http2ServerOf(server).on('session', (session) => {
+    places.watchSession(session);
+    floods.watchSession(session);
+  });
   screenCalls(http2ServerOf(server), options.onFault);
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);
   return {

@@ -88,6 +88,8 @@ export const callsPerConnectionMax = 128;
 /** A connection that is silent for this time gets a ping. Without an answer it is closed. */
 export const keepaliveMs = 60_000;
 export const keepaliveTimeoutMs = 20_000;
+/** After the end of its HTTP/2 session, a socket has this time to deliver the last bytes. */
+export const endedSessionMs = 3_000;
 
 /** Bytes of an open call without content: its objects in grpc-js, in Node.js and in HTTP/2. */
 export const callBytes = 8 * 1024;

@@ -19,6 +19,7 @@ import type { MoveOrder } from '../../replication/move-requests.ts';
 import { ClientTime } from '../../runtime/client-time.ts';
 import type { Topology } from '../../runtime/topology.ts';
 import { Turn } from '../../runtime/turn.ts';
+import type { Certificates } from '../../sockets/tls-acceptor.ts';
 import { type GrpcServer, startGrpcServer } from '../grpc-server.ts';
 
 export interface GrpcHarness extends AsyncDisposable {
@@ -48,6 +49,7 @@ export async function startGrpcHarness(
   {
     connectionsMax = 100,
     callBytesMax = 2 ** 28,
+    certificates = undefined as Certificates | undefined,
     users = new UserDirectory(),
     workMs = (): number => Math.floor(performance.now()),
   } = {},
@@ -103,6 +105,7 @@ export async function startGrpcHarness(
     onUnrecorded: (fault) => unrecorded.push(fault),
     host: '127.0.0.1',
     port: 0,
+    certificates,
     connectionsMax,
     callBytesMax,
     onCutOff: () => undefined,

@@ -1,5 +1,13 @@
 /** Bytes of HTTP/2 that no client library would send. There is only one call on a connection. */
-const frameTypes = { data: 0, headers: 1, reset: 3, settings: 4, goaway: 7, unknown: 99 } as const;
+const frameTypes = {
+  data: 0,
+  headers: 1,
+  reset: 3,
+  settings: 4,
+  ping: 6,
+  goaway: 7,
+  unknown: 99,
+} as const;
 const endOfHeaders = 4;
 
 /** RFC 9113, section 4.1. */
@@ -21,6 +29,11 @@ export const headersOf = (path: string) => ({
   'content-type': 'application/grpc',
 });
 
+export function beginConnection(): Buffer {
+  const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  return Buffer.concat([preface, frame('settings', Buffer.alloc(0))]);
+}
+
 /** Returns the start of a connection, and the headers of its call. */
 export function beginCall(path: string, others: Readonly<Record<string, string>> = {}): Buffer {
   const literal = (text: string): string => String.fromCharCode(text.length) + text;
@@ -28,8 +41,7 @@ export function beginCall(path: string, others: Readonly<Record<string, string>>
     (pair) => `\0${pair.map(literal).join('')}`,
   );
   return Buffer.concat([
-    Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
-    frame('settings', Buffer.alloc(0)),
+    beginConnection(),
     frame('headers', Buffer.from(fields.join(''), 'latin1')),
   ]);
 }
