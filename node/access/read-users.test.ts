@@ -51,6 +51,15 @@ describe('users of a node', () => {
     expect(directory.isEnabled('app')).to.equal(false);
   });
 
+  it('keep the rights that are listed for the user with the password of the settings', () => {
+    const rights = { name: 'default', access: 'ReadOnly', keys: ['app:*'] };
+    const given = { ...settings, users: JSON.stringify([rights]), password: 'p' };
+    const { table } = new UserReader().read(given, new Map());
+    expect(table.users).to.have.length(1);
+    expect(table.users[0]).to.deep.include(rights);
+    expect(logsIn(new UserDirectory(table), 'default', 'p')).to.equal(true);
+  });
+
   it('are required if there is a password directory, even without users', () => {
     const reader = new UserReader();
     const open = { users: '', password: undefined, passwordsDirectory: undefined };

@@ -55,10 +55,8 @@ function rightsIn({ users, password }: AccessSettings): readonly UserRights[] {
   const parsed = parseUsers(users);
   // The setting was checked when it was read.
   if (typeof parsed === 'string') throw new Error(`RDB_USERS: expected ${parsed}`);
-  const others = parsed.filter(({ name }) => name !== defaultUser);
-  return password === undefined
-    ? parsed
-    : [{ name: defaultUser, access: 'Admin', keys: ['*'] }, ...others];
+  if (password === undefined || parsed.some(({ name }) => name === defaultUser)) return parsed;
+  return [{ name: defaultUser, access: 'Admin', keys: ['*'] }, ...parsed];
 }
 
 /** Each line is a password. Returns a text about the problem if there is no valid one. */

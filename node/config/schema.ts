@@ -315,7 +315,7 @@ export const settings = {
     secret: true,
     reloadable: true,
     fallback: undefined,
-    meaning: 'Password of the user `default`, who can do everything.',
+    meaning: 'Password of the user `default`, who can do everything unless `RDB_USERS` lists it.',
   }),
   tlsDirectory: text({
     name: 'RDB_TLS_DIRECTORY',
