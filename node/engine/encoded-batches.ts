@@ -24,7 +24,7 @@ export interface EncodedRun {
   readonly shards: Uint16Array | undefined;
 }
 
-/** Byte offset of `source` in an operation (assembly/typed-operations.ts). */
+/** Byte offset of `source` in an operation (assembly/operation-layout.ts). */
 const sourceOffset = 12;
 
 export class EncodedBatches {

@@ -1,5 +1,5 @@
 /**
- * Encodes typed operations and decodes their results. assembly/typed-operations.ts describes the binary
+ * Encodes typed operations and decodes their results. assembly/operation-layout.ts describes the binary
  * form.
  */
 import { copyOfShared } from './copy-shared.ts';

@@ -1,11 +1,4 @@
-/**
- * Typed operations, for gRPC. Requests and results have a fixed binary form:
- *
- *   operation: u8 kind, u8 flags, u16 0, u32 key length, u32 value length, u32 source,
- *              i64 expiry (ms), u64 version wanted, i64 by; then key, then value; padded to 8
- *   result:    u8 status, u8 flags, u8 reason, u8 0, u32 shard, u64 version, i64 number, i64 expiry,
- *              u32 value length, u32 pinned (0: the value follows, padded to 8)
- */
+/** Runs typed operations, for gRPC. operation-layout.ts describes their binary form. */
 import {
   COPIED_VALUE_BYTES_MAX,
   OP_APPEND,
@@ -65,6 +58,25 @@ import {
 import { header, outputWindow, textScratch, Thread } from './arena-layout';
 import { copyBytes } from './memory/bytes';
 import { hashKey } from './memory/hash';
+import {
+  ANY_REPLICA,
+  clearHead,
+  HAS_EXPIRY,
+  IF_ABSENT,
+  IF_PRESENT,
+  IF_VERSION,
+  KEEP_EXPIRY,
+  NO_EXPIRY,
+  Operation,
+  OPERATION_BYTES,
+  padded,
+  Result,
+  RESULT_BYTES,
+  RESULT_EXPIRY,
+  RESULT_NUMBER,
+  RESULT_VALUE,
+  RESULT_VERSION,
+} from './operation-layout';
 import { Cell, cellOfKey, shardOfCell, sideOf } from './twin/cell';
 import { findSlot, Side, tableOf } from './twin/table-directory';
 import {
@@ -92,66 +104,6 @@ import { hiddenSide, publishHeld, shouldPublish } from './twin/twin';
 import { isCollection } from './twin/record-type';
 import { toAddress, toReference } from './memory/references';
 import { recordIn } from './twin/hash-table';
-
-export const OPERATION_BYTES: u32 = 40;
-export const RESULT_BYTES: u32 = 40;
-export const HAS_EXPIRY: u8 = 1;
-export const KEEP_EXPIRY: u8 = 2;
-export const IF_ABSENT: u8 = 4;
-export const IF_PRESENT: u8 = 8;
-const IF_VERSION: u8 = 16;
-export const NO_EXPIRY: u8 = 32;
-const ANY_REPLICA: u8 = 64;
-
-const RESULT_VALUE: u8 = 1;
-const RESULT_NUMBER: u8 = 2;
-export const RESULT_EXPIRY: u8 = 4;
-export const RESULT_VERSION: u8 = 8;
-
-@unmanaged
-export class Operation {
-  kind: u8;
-  flags: u8;
-  reserved: u16;
-  keyLength: u32;
-  valueLength: u32;
-  /** Where the operation begins in its request, if WebAssembly has decoded it. */
-  source: u32;
-  expiryMs: i64;
-  version: u64;
-  by: i64;
-}
-
-@unmanaged
-export class Result {
-  status: u8;
-  flags: u8;
-  reason: u8;
-  reserved: u8;
-  shard: u32;
-  version: u64;
-  /** For a parked operation: the publication counter to wait on. */
-  number: i64;
-  expiryMs: i64;
-  valueLength: u32;
-  /** Reference to a long value that is pinned, or 0. */
-  pinned: u32;
-}
-
-// @ts-ignore: decorator
-@inline
-export function padded(bytes: u32): u32 {
-  return (bytes + 7) & ~7;
-}
-
-/** Clears the 40 bytes before the key of an operation, or before the value of a result. */
-// @ts-ignore: decorator
-@inline
-export function clearHead(at: usize): void {
-  v128.store(at, i64x2(0, 0));
-  v128.store(at, i64x2(0, 0), 16);
-  store<u64>(at, 0, 32);
-}
 
 /**
  * Runs the operations in [start, end), and writes their results to the output window. `onlyPlain`: returns STOP_CALL

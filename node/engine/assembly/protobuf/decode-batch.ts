@@ -22,7 +22,7 @@ import {
   Operation,
   OPERATION_BYTES,
   padded,
-} from '../typed-operations';
+} from '../operation-layout';
 import { HAS_LENGTH, readVarint } from './read-varint';
 
 // Tags: the number of a field times 8, and its wire type.

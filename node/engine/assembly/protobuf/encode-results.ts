@@ -21,7 +21,7 @@ import {
   RESULT_BYTES,
   RESULT_EXPIRY,
   RESULT_VERSION,
-} from '../typed-operations';
+} from '../operation-layout';
 import { shardAt } from '../twin/shard';
 
 /** `BatchResponse.results`, with its wire type. */
