@@ -22,6 +22,7 @@ import { type CommandPart, CommandReader } from './command-reader.ts';
 import { executeTransaction } from './execute-transaction.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
+import { forwardingLimits } from './limits.ts';
 import { runInSteps } from './many-keys.ts';
 import { PublishChunk, publishes } from './publish-chunk.ts';
 import { readChunk } from './read-chunk.ts';
@@ -338,7 +339,7 @@ export class AnyRunner extends CommandRunner {
     }
     client.publishes = true;
     const chunk = new PublishChunk(start);
-    const countMax = client.replies === 'skip' ? 1 : serverLimits.anyChunkCommandsMax;
+    const countMax = client.replies === 'skip' ? 1 : forwardingLimits.anyChunkCommandsMax;
     chunk.publish(context, reader, { bytes, countMax });
     const { count, end } = chunk;
     const running = this.#beginWaiting(count);
@@ -429,8 +430,8 @@ export class AnyRunner extends CommandRunner {
     }
     this.#rest = rest;
     if (!isHere && rest === undefined) this.observe(this.arrivedMs, count);
-    if (length > serverLimits.anyRepliesBytes || (length > 0 && rest !== undefined)) {
-      const isOwn = length > serverLimits.anyRepliesBytes;
+    if (length > forwardingLimits.anyRepliesBytes || (length > 0 && rest !== undefined)) {
+      const isOwn = length > forwardingLimits.anyRepliesBytes;
       const held = isOwn ? replies : Buffer.from(replies.subarray(0, length));
       this.blocked = 'sending';
       const onSent = (): void => router.release(heldBytes);

@@ -1,9 +1,9 @@
 /** Sends commands for one key to its leader, for commands of the port `any` that take several steps. */
 import { slotInDatabase } from '../../engine/database-functions.ts';
 import { messages } from '../../engine/reply-texts.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import type { ClusterCall, ClusterCommand } from './cluster-call.ts';
 import { encodeCommand } from './encode-command.ts';
+import { forwardingLimits } from './limits.ts';
 import { replyEnd } from './reply-end.ts';
 
 export type Words = readonly (string | Uint8Array)[];
@@ -53,7 +53,7 @@ export function askLeader(
         return isGone();
       },
       onReplies: (replies) => {
-        const isLong = replies.length > serverLimits.uncountedStepBytes;
+        const isLong = replies.length > forwardingLimits.uncountedStepBytes;
         if (isLong) call.heldBytes = Math.max(heldBytes, replies.length);
         router.release(replies.length - (call.heldBytes - heldBytes));
         resolve(decisiveReply(replies));

@@ -7,6 +7,7 @@
  */
 import { shardsMax } from '@r-db/proto/limits.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { forwardingLimits } from './limits.ts';
 import { replyEnd } from './reply-end.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
 import { isRedirect } from './routed-request.ts';
@@ -62,10 +63,11 @@ interface Split {
 const nothing = new Uint8Array(0);
 /** In the place of a node: the request contains a single read. */
 const alone = Number.NEGATIVE_INFINITY;
-const { anyChunksKept, anyChunkPartsKept, loopCopyBytesMax } = serverLimits;
+const { anyChunksKept, anyChunkPartsKept } = forwardingLimits;
+const { loopCopyBytesMax } = serverLimits;
 const free: ClientChunk[] = [];
 /** Buffer for merged replies. Longer ones get their own. */
-const merged = Buffer.allocUnsafeSlow(serverLimits.anyRepliesBytes);
+const merged = Buffer.allocUnsafeSlow(forwardingLimits.anyRepliesBytes);
 
 export class ClientChunk {
   /** Number of commands of the client. */
@@ -244,7 +246,9 @@ export class ClientChunk {
   #sendRest(): void {
     const requests = this.#makeRequests(this.#delivered);
     // If long replies wait already, only the first missing one helps to pass them on.
-    this.#send(this.#heldBytes > serverLimits.requestReplyBytes ? requests.slice(0, 1) : requests);
+    this.#send(
+      this.#heldBytes > forwardingLimits.requestReplyBytes ? requests.slice(0, 1) : requests,
+    );
   }
 
   /** The first part gets the merged reply, and the others get none. */

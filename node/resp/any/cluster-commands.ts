@@ -30,6 +30,7 @@ import { pubsub } from './cluster-pubsub.ts';
 import { saveCommands } from './cluster-save.ts';
 import { copyKey, moveKey } from './copy-databases.ts';
 import { encodeCommand } from './encode-command.ts';
+import { forwardingLimits } from './limits.ts';
 import { errorOfWrite } from './partial-writes.ts';
 import { numberOf } from './split-command.ts';
 
@@ -45,7 +46,7 @@ async function askAllShards(
   words: readonly (string | Uint8Array)[],
 ): Promise<Uint8Array[]> {
   const { engine, clock } = call.services;
-  const untilMs = clock.monotonicMs() + serverLimits.forwardPatienceMsMin;
+  const untilMs = clock.monotonicMs() + forwardingLimits.forwardPatienceMsMin;
   const command = encodeCommand(words);
   for (;;) {
     const shards = engine.shardNumbers().map((shard) => slotsOf(engine, shard));
@@ -59,7 +60,7 @@ async function askAllShards(
     );
     if (call.isGone() || replies.every(({ length }) => length > 0)) return replies;
     if (clock.monotonicMs() > untilMs) return [Buffer.from(messages.CLUSTER_DOWN)];
-    await wait(serverLimits.forwardRetryMs);
+    await wait(forwardingLimits.forwardRetryMs);
   }
 }
 

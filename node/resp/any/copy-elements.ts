@@ -4,7 +4,6 @@
  * part of it under this name.
  */
 import { messages } from '../../engine/reply-texts.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import {
   askLeader,
   isError,
@@ -14,13 +13,14 @@ import {
   type StepsCall,
   type Words,
 } from './ask-leader.ts';
+import { forwardingLimits } from './limits.ts';
 import { elementsOf } from './reply-end.ts';
 import { numberOf } from './split-command.ts';
 import { type CopiedVersions, type CopyOrder, isTooLong, storeByRenaming } from './store-copy.ts';
 
 /** How often a collection can change while it is copied. */
 const attemptsMax = 3;
-const { copiedElements, copiedArgumentsMax, unfinishedCopyMs } = serverLimits;
+const { copiedElements, copiedArgumentsMax, unfinishedCopyMs } = forwardingLimits;
 
 /** The reply of HPEXPIRETIME for a field that doesn't exist. */
 const noField = -2;

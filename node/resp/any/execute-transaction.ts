@@ -3,10 +3,11 @@
  * slot gets a transaction of its own, and EXEC has the replies in the order of the commands. Each of these transactions is
  * atomic, but the others are executed even if one fails.
  */
-import { serverLimits } from '../../runtime/limits.ts';
+
 import type { AnyTransaction, QueuedCommand } from './any-transaction.ts';
 import { reasonOfAbort } from './ask-leader.ts';
 import { encodeCommand } from './encode-command.ts';
+import { forwardingLimits } from './limits.ts';
 import { isUnknown } from './partial-writes.ts';
 import { isErrorReply, replyEnd } from './reply-end.ts';
 import { notServed } from './request-errors.ts';
@@ -155,7 +156,7 @@ class SlotTransactions {
 
   /** Sends as many transactions as can run at the same time, or replies to EXEC. */
   sendNext(): void {
-    const { slotTransactions } = serverLimits;
+    const { slotTransactions } = forwardingLimits;
     while (this.#next < this.#parts.length && this.#inFlight < slotTransactions) {
       this.#send(this.#parts[this.#next++] as SlotPart);
     }
@@ -186,7 +187,7 @@ class SlotTransactions {
     const last = replies.at(-1) ?? notServed;
     const isExecuted = last[0] === star;
     this.#mayBeExecuted ||= isExecuted || isUnknown(last);
-    const isTooLong = this.#heldBytes + all.length > serverLimits.anyRepliesBytes;
+    const isTooLong = this.#heldBytes + all.length > forwardingLimits.anyRepliesBytes;
     if (isExecuted && isTooLong && router.isCrowded) {
       // These replies would wait for others, which could then wait for room.
       router.release(all.length);

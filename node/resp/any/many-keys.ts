@@ -3,10 +3,10 @@
  * read or delete all of them with one command. The port `any` runs it in steps, and other commands can run in between.
  */
 import type { CommandRow } from '../../engine/redis-commands.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import { isError } from './ask-leader.ts';
 import { ClientChunk } from './client-chunk.ts';
+import { forwardingLimits } from './limits.ts';
 import { errorOfWrite } from './partial-writes.ts';
 import { readChunk } from './read-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
@@ -40,7 +40,7 @@ export async function runInSteps(options: StepsOptions, command: Uint8Array): Pr
     for (const step of cutIntoSteps(row.name, Buffer.from(command))) {
       await time.nextTurn();
       // The next step would wait for room that this command holds.
-      if (heldBytes > serverLimits.anyRepliesBytes && router.isCrowded) return noRoom;
+      if (heldBytes > forwardingLimits.anyRepliesBytes && router.isCrowded) return noRoom;
       const reply = runner.owner.isClosed ? noReply : await runStep(options, step);
       if (isError(reply)) {
         return row.flags.includes('write') ? (errorOfWrite([...replies, reply]) ?? reply) : reply;
@@ -71,7 +71,7 @@ function* cutIntoSteps(name: string, command: Buffer): Generator<Buffer> {
   while (at < command.length) {
     const start = at;
     let keys = 0;
-    for (; keys < serverLimits.stepKeys && at < command.length; keys++) {
+    for (; keys < forwardingLimits.stepKeys && at < command.length; keys++) {
       at = argumentEnd(command, at);
     }
     const head = Buffer.from(`*${keys + 1}\r\n$${name.length}\r\n${name}\r\n`);

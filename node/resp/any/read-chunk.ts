@@ -1,6 +1,5 @@
 /** Finds the commands of a client that can run at the same time at the leaders of their shards. */
 import { canWrite } from '../../engine/command-table/command-row.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import { fits } from '../commands/command.ts';
 import { waitingTimeMs } from './blocking-request.ts';
@@ -8,6 +7,7 @@ import type { ClientChunk } from './client-chunk.ts';
 import { CommandReader } from './command-reader.ts';
 import { takesSteps } from './copy-databases.ts';
 import { rememberScript } from './forwarded-scripts.ts';
+import { forwardingLimits } from './limits.ts';
 import { publishes } from './publish-chunk.ts';
 import { splitCommand } from './split-command.ts';
 
@@ -25,7 +25,7 @@ export function readChunk(
 ): number {
   const { engine } = context;
   const { database } = client;
-  const countMax = client.replies === 'skip' ? 1 : serverLimits.anyChunkCommandsMax;
+  const countMax = client.replies === 'skip' ? 1 : forwardingLimits.anyChunkCommandsMax;
   let at = start;
   while (at < bytes.length && chunk.count < countMax && reader.read(bytes, at, bytes.length)) {
     const row = reader.row();

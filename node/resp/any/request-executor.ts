@@ -18,7 +18,6 @@ import type {
 } from '../../replication/peers/forwarded-messages.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import type { ScriptRunner } from '../../scripts/script-runner.ts';
 import { costOfCall } from '../call-cost.ts';
 import { word } from '../commands/command.ts';
@@ -29,6 +28,7 @@ import type { ConnectionContext } from '../resp-context.ts';
 import { Reply } from '../resp-reply.ts';
 import { scriptPermission } from '../script-permission.ts';
 import { EngineHandles } from './engine-handles.ts';
+import { forwardingLimits } from './limits.ts';
 import { ShardCaller } from './shard-caller.ts';
 import { refuseLastReply } from './too-long-replies.ts';
 
@@ -269,7 +269,7 @@ class Execution implements Parked, Holder {
     const held = batches.hold(this);
     this.#batches += held;
     const continues = engine.isInReply(handle);
-    if (!isCopied || (continues && this.#replyBytes > serverLimits.collectedReplyBytesMax)) {
+    if (!isCopied || (continues && this.#replyBytes > forwardingLimits.collectedReplyBytesMax)) {
       if (continues) this.#at = frameEnd(request.commands, end, request.commands.length);
       this.#cutOffReply();
       this.#record(id, held > 0);
@@ -277,7 +277,7 @@ class Execution implements Parked, Holder {
     }
     // The last reply can be the beginning of a long one, which the next engine calls continue.
     const isWhole = consumed > 0 && !continues && !this.#isInTransaction;
-    this.#isPartial = isWhole && this.#replyBytes >= serverLimits.requestReplyBytes;
+    this.#isPartial = isWhole && this.#replyBytes >= forwardingLimits.requestReplyBytes;
     if (this.#at > start && isWhole) this.#record(id, held > 0);
     else this.#abandon(id);
     this.#at = end;
@@ -306,7 +306,9 @@ class Execution implements Parked, Holder {
   /** If the replies are long already, the engine only finishes the current one. Then they can be sent. */
   #commandsToRun(): Uint8Array {
     const { commands } = this.#options.request;
-    if (this.#replyBytes < serverLimits.requestReplyBytes || this.#isInTransaction) return commands;
+    if (this.#replyBytes < forwardingLimits.requestReplyBytes || this.#isInTransaction) {
+      return commands;
+    }
     return commands.subarray(0, frameEnd(commands, this.#at, commands.length));
   }
 
@@ -402,7 +404,7 @@ class Execution implements Parked, Holder {
     const { engine } = this.#options.context;
     const { address, offset, length } = engine.result;
     const { valueBytesMax } = engine.arena.options;
-    const fits = length <= Math.max(serverLimits.collectedReplyBytesMax, valueBytesMax);
+    const fits = length <= Math.max(forwardingLimits.collectedReplyBytesMax, valueBytesMax);
     if (fits) this.#replies.push(Buffer.from(engine.view(address + offset, length)), lineEnd);
     engine.unpin(address);
     this.#replyBytes += length;

@@ -23,6 +23,7 @@ import { OneAtATime } from '../../runtime/one-at-a-time.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import { externalAddressesOf } from '../external-addresses.ts';
 import type { Services } from '../resp-context.ts';
+import { forwardingLimits } from './limits.ts';
 import { ReceiverCounts } from './receiver-counts.ts';
 import {
   lostTwice,
@@ -210,7 +211,10 @@ export class RequestRouter implements Forwarding {
       this.#giveUp(routed);
       return;
     }
-    if (connection === undefined || connection.unsentBytes > serverLimits.forwardUnsentBytesMax) {
+    if (
+      connection === undefined ||
+      connection.unsentBytes > forwardingLimits.forwardUnsentBytesMax
+    ) {
       this.#retry(routed);
       return;
     }
@@ -241,12 +245,12 @@ export class RequestRouter implements Forwarding {
   }
 
   #startTimer(): void {
-    this.#timer ??= setTimeout(() => this.#retryWaiting(), serverLimits.forwardRetryMs);
+    this.#timer ??= setTimeout(() => this.#retryWaiting(), forwardingLimits.forwardRetryMs);
   }
 
   #retryWaiting(): void {
     this.#timer = undefined;
-    const waiting = this.#waiting.splice(0, serverLimits.forwardRetriesMax);
+    const waiting = this.#waiting.splice(0, forwardingLimits.forwardRetriesMax);
     if (this.#waiting.length > 0) this.#startTimer();
     for (const routed of waiting) {
       // Nobody expects the effect of this command any more, and later ones can have replaced it.
@@ -296,7 +300,7 @@ export class RequestRouter implements Forwarding {
 
   #acceptReplies(routed: RoutedRequest, replies: Uint8Array): void {
     const { collectedBytes = 0, writes } = routed.request;
-    const { shortReplyBytes, collectedReplyBytesMax } = serverLimits;
+    const { shortReplyBytes, collectedReplyBytesMax } = forwardingLimits;
     const bytesMax = Math.max(collectedReplyBytesMax, this.#options.replyBytesMax);
     if (replies.length <= shortReplyBytes) this.#end(routed, replies);
     else if (collectedBytes > bytesMax) this.#fail(routed, repliesTooLong);
@@ -347,7 +351,8 @@ export class RequestRouter implements Forwarding {
   /** Sends the request again later, unless its client has gone or has waited for too long. */
   #retry(routed: RoutedRequest): void {
     const { clock, settings } = this.services;
-    const { patiencePromises, forwardPatiencePromises, forwardPatienceMsMin } = serverLimits;
+    const { patiencePromises } = serverLimits;
+    const { forwardPatiencePromises, forwardPatienceMsMin } = forwardingLimits;
     const promiseMs = settings().promiseMilliseconds;
     const patienceMs = this.#isDraining
       ? promiseMs * patiencePromises
@@ -396,7 +401,7 @@ export class RequestRouter implements Forwarding {
   /** Lets other nodes stop reads whose clients have gone: it repeats their numbers without commands. */
   cancelAbandonedReads(): void {
     for (const [connection, sent] of this.#sent) {
-      if (connection.unsentBytes > serverLimits.forwardUnsentBytesMax) continue;
+      if (connection.unsentBytes > forwardingLimits.forwardUnsentBytesMax) continue;
       for (const [number, { request, shard, protocol, database }] of sent) {
         if (request.writes || !request.isGone) continue;
         const empty = { firstSlot: 0, lastSlot: 0, commands: nothing, id: undefined };
@@ -415,7 +420,7 @@ export class RequestRouter implements Forwarding {
       reads.set(number, true);
       return;
     }
-    if (from.unsentBytes > serverLimits.forwardUnsentBytesMax) {
+    if (from.unsentBytes > forwardingLimits.forwardUnsentBytesMax) {
       from.answerRequest(number, { outcome: 'not-executed', replies: nothing });
       return;
     }

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto';
 import { slotCount } from '@r-db/proto/limits.ts';
 import { crc16, keyToSlot } from '@r-db/proto/slots.ts';
 import { messages } from '../../engine/reply-texts.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import {
   askLeader,
   digitsOf,
@@ -13,6 +12,7 @@ import {
   readVersion,
   type StepsCall,
 } from './ask-leader.ts';
+import { forwardingLimits } from './limits.ts';
 import { elementsOf } from './reply-end.ts';
 
 export interface CopyOrder {
@@ -63,7 +63,7 @@ export async function storeDump(
   );
   if (isTooLong(stored)) {
     return await storeByRenaming(call, order, version, async (copy) => {
-      const words = ['RESTORE', copy.key, `${serverLimits.unfinishedCopyMs}`, payload];
+      const words = ['RESTORE', copy.key, `${forwardingLimits.unfinishedCopyMs}`, payload];
       const restored = await askLeader(call, copy, words);
       return isError(restored) ? restored : undefined;
     });

@@ -1,10 +1,11 @@
 /** The port `any` collects whole replies before it sends them, so their length has a bound. */
-import { serverLimits } from '../../runtime/limits.ts';
+
 import { frameEnd } from '../frame.ts';
+import { forwardingLimits } from './limits.ts';
 import { replyEnd } from './reply-end.ts';
 
 export const repliesTooLong = Buffer.from(
-  `-ERR the replies have more than ${serverLimits.collectedReplyBytesMax} bytes, and a write can have happened: request fewer values at once\r\n`,
+  `-ERR the replies have more than ${forwardingLimits.collectedReplyBytesMax} bytes, and a write can have happened: request fewer values at once\r\n`,
 );
 
 /**

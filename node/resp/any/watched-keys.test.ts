@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { messages } from '../../engine/reply-texts.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import { encodeCommand } from './encode-command.ts';
+import { forwardingLimits } from './limits.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
 import { severalSlots } from './several-slots.ts';
 import { WatchedKeys } from './watched-keys.ts';
@@ -143,11 +143,11 @@ describe('WATCH on the port any', () => {
   it('lets EXEC fail if no leader has sent the versions', async () => {
     await using served = await serveAny(1, { shards: 1, settings: { promiseMilliseconds: 1 } });
     await using client = await RawClient.connect(served.ports[0] ?? 0);
-    const { forwardPatienceMsMin } = serverLimits;
+    const { forwardPatienceMsMin } = forwardingLimits;
     served.lead(0, undefined);
-    Object.assign(serverLimits, { forwardPatienceMsMin: 0 });
+    Object.assign(forwardingLimits, { forwardPatienceMsMin: 0 });
     const reply = await runCommand(client, 'WATCH', 'k').finally(() =>
-      Object.assign(serverLimits, { forwardPatienceMsMin }),
+      Object.assign(forwardingLimits, { forwardPatienceMsMin }),
     );
     expect(String(reply)).to.contain('CLUSTERDOWN');
     served.lead(0, 0);

@@ -1,0 +1,71 @@
+/**
+ * The bounds of forwarding commands on the port `any`. Each has its unit in its name and its reason
+ * in its comment. `runtime/limits.ts` has the other bounds of serving clients.
+ */
+
+const kibibyte = 1024;
+const mebibyte = 1024 * kibibyte;
+
+export const forwardingLimits = {
+  /**
+   * Time after which a command on the port `any` is sent again, if its shard has no leader. Shorter:
+   * a failover costs more work.
+   */
+  forwardRetryMs: 10,
+  /** Requests that are sent again at the same time: about 1 ms of work. */
+  forwardRetriesMax: 500,
+  /**
+   * How long such a command is repeated, in promise lengths, and the shortest such time. A failover
+   * takes about one promise length, and a second node can fail meanwhile. Longer: clients time out
+   * first.
+   */
+  forwardPatiencePromises: 10,
+  forwardPatienceMsMin: 5_000,
+  /**
+   * Chunks of commands on the port `any` that a thread keeps for the next clients, and the parts that
+   * such a chunk can have. Fewer: more work for the garbage collector.
+   */
+  anyChunksKept: 256,
+  anyChunkPartsKept: 64,
+  /** Commands of one chunk. More: a chunk uses too many numbers of a session. */
+  anyChunkCommandsMax: 512,
+  /**
+   * Length of replies at which a leader answers a part of a request. Longer: a client that reads many
+   * long values takes memory from others.
+   */
+  requestReplyBytes: mebibyte,
+  /**
+   * Replies that a node collects for one client of the port `any`, before the client can read them. Those
+   * of the longest transaction must fit. More: a short MGET can take all memory of a node. Replies of
+   * several requests can also fill the whole room for replies, if that is larger.
+   */
+  collectedReplyBytesMax: 36 * mebibyte,
+  /** Replies that never wait for room. A connection has more memory of its own. */
+  shortReplyBytes: 1024,
+  /**
+   * Bytes that another node has not taken yet. From then on it gets no requests and no replies. More:
+   * heartbeats wait longer behind them.
+   */
+  forwardUnsentBytesMax: 8 * mebibyte,
+  /**
+   * With `transactions: PerSlot`, EXEC executes the transactions of so many slots at the same time. More: one client delays the
+   * others.
+   */
+  slotTransactions: 32,
+  /**
+   * Elements that COPY of a long collection reads at once, and arguments with which it adds them: each takes about 1 ms.
+   */
+  copiedElements: 1000,
+  copiedArgumentsMax: 1000,
+  /**
+   * Replies that COPY and MOVE keep between their steps without counting them. Shorter: versions of keys count, so a value that
+   * needs all the room never gets it.
+   */
+  uncountedStepBytes: kibibyte,
+  /** Keys of one step of a command with too many arguments. In database 0, each can become a command, so a step is like a full chunk. */
+  stepKeys: 512,
+  /** After this time, an unfinished copy of such a collection disappears, because its node has died. */
+  unfinishedCopyMs: 60_000,
+  /** Buffer for the merged replies of a chunk. Longer replies get their own. */
+  anyRepliesBytes: 64 * kibibyte,
+} as const;
