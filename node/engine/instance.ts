@@ -4,6 +4,7 @@
  */
 
 import { type EvictionPolicy, evictionPolicies } from '@r-db/proto/eviction-policies.ts';
+import { ArenaShards } from './arena-shards.ts';
 import { countCalls, countErrors, countReads } from './command-statistics.ts';
 import { readCompression, readDatabase, readMemory, readShard } from './content-statistics.ts';
 import { Copies } from './copies.ts';
@@ -17,7 +18,6 @@ import { engineLimits } from './limits.ts';
 import { operationStatuses } from './operation-codes.ts';
 import { OperationRunner } from './operation-runner.ts';
 import { Result } from './result.ts';
-import { slotsPerCell } from './scan-cursor.ts';
 import { ScriptCalls, type ScriptHost } from './script-calls.ts';
 import { publishRedirect, publishServing, readServing } from './serving.ts';
 import { type ScanOptions, type ScanResult, ShardScanner } from './shard-scanner.ts';
@@ -46,6 +46,7 @@ export class WasmEngine implements Engine {
   readonly #exports: EngineExports;
   readonly #bytes: Uint8Array;
   readonly #data: DataView;
+  readonly #shards: ArenaShards;
   readonly #waits: ShardWaits;
   readonly #copies: Copies;
   readonly #operations: OperationRunner;
@@ -93,6 +94,7 @@ export class WasmEngine implements Engine {
     this.scriptCalls = new ScriptCalls(exports, memory, thread);
     this.keptMessages = new KeptMessages(exports, memory, thread);
     this.keptEvents = new KeptEvents(memory);
+    this.#shards = new ArenaShards(instance);
     this.#waits = new ShardWaits(exports, memory);
     this.#copies = new Copies(instance);
     this.#scanner = new ShardScanner(instance, this.result);
@@ -237,49 +239,19 @@ export class WasmEngine implements Engine {
   }
 
   createShard(shard: number): void {
-    const made = this.#exports.createShard(this.#thread, shard);
-    if (made < 0) {
-      throw new EngineError(
-        'INVALID_STATE',
-        `shard ${shard} is being dropped: call dropShard until it returns true`,
-      );
-    }
-    if (made === 0) {
-      throw new EngineError(
-        'OUT_OF_MEMORY',
-        `the budget has no room for an empty copy of shard ${shard}`,
-      );
-    }
+    this.#shards.createShard(shard);
   }
 
   dropShard(shard: number, recordsMax: number): boolean {
-    const result = this.#exports.dropShard(this.#thread, shard, recordsMax);
-    if (result < 0) {
-      throw new EngineError(
-        'INVALID_STATE',
-        `this node leads shard ${shard}: publish another role before you drop it`,
-      );
-    }
-    return result === 1;
+    return this.#shards.dropShard(shard, recordsMax);
   }
 
   splitShard(shard: number, newShard: number, firstCell: number): boolean {
-    const result = this.#exports.splitShard(this.#thread, shard, newShard, firstCell);
-    if (result < 0) {
-      const { first, end } = this.cellsOf(shard);
-      throw new EngineError(
-        'INVALID_STATE',
-        `shard ${shard} can't split at cell ${firstCell} into shard ${newShard}: the cell must be between ${first} and ${end}, the new shard must have no cells, and neither may be being dropped`,
-      );
-    }
-    return result === 1;
+    return this.#shards.splitShard(shard, newShard, firstCell);
   }
 
   cellsOf(shard: number): CellRange {
-    return {
-      first: this.#exports.firstCellOfShard(shard),
-      end: this.#exports.endCellOfShard(shard),
-    };
+    return this.#shards.cellsOf(shard);
   }
 
   publish(shard: number, serving: Serving): void {
@@ -299,13 +271,7 @@ export class WasmEngine implements Engine {
   }
 
   shardNumbers(): readonly number[] {
-    const shards: number[] = [];
-    for (let cell = 0; cell < engineLimits.cellCount; ) {
-      const shard = this.shardOfSlot(cell * slotsPerCell);
-      shards.push(shard);
-      cell = Math.max(cell + 1, this.#exports.endCellOfShard(shard));
-    }
-    return shards.sort((a, b) => a - b);
+    return this.#shards.shardNumbers();
   }
 
   setRedirect(shard: number, address: string | undefined): void {
