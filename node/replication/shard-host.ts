@@ -1,10 +1,11 @@
 import type { LeaseEvent, LeaseWatch } from '@r-db/leases/lease-store.ts';
 import { leaseSelector, shardLeaseName, shardOfLeaseName } from '@r-db/proto/leases.ts';
-import { shardsMax, slotsPerCell } from '@r-db/proto/limits.ts';
+import { shardsMax } from '@r-db/proto/limits.ts';
 import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
 import type { NodeAddresses } from '../runtime/topology.ts';
 import type { FollowerState } from './agent-link.ts';
-import { CopyReader } from './copy-reader.ts';
+import { BackupReads } from './backup-reads.ts';
+import type { CopyReader } from './copy-reader.ts';
 import { type Incarnation, incarnation, nodeOf } from './core/identity.ts';
 import type { CoreEvent, TotalLoss } from './core/inputs-and-effects.ts';
 import { LogMemory } from './core/log-memory.ts';
@@ -45,6 +46,7 @@ export class ShardHost implements AsyncDisposable {
   readonly #network: PeerNetwork | undefined;
   readonly #reserve: MemoryReserve;
   readonly #pace: CutPace;
+  readonly #backupReads: BackupReads;
   readonly #logMemory: LogMemory;
   readonly #sessionMemory: SessionMemory;
   readonly #storeProbe: StoreProbe;
@@ -63,8 +65,6 @@ export class ShardHost implements AsyncDisposable {
   #departure: Departure | undefined;
   /** Leases of this turn can still move slots between shards without a copy. */
   #hasNewLeases = false;
-  /** The shards that backups read now. */
-  readonly #copiesRead = new Set<number>();
   #isDiskFailing = false;
   #turnEnds = false;
   #started = false;
@@ -90,6 +90,7 @@ export class ShardHost implements AsyncDisposable {
     const sessionMemory = new SessionMemory({ bytesMax: memoryBounds.sessionBytes, shards });
     this.#settings = { totalLoss: options.totalLoss, replication };
     this.#pace = pace;
+    this.#backupReads = new BackupReads({ engine, pace, runners: this.#runners });
     this.#sessionMemory = sessionMemory;
     this.#reserve = reserve;
     this.#redirects = new Redirects(engine);
@@ -271,23 +272,7 @@ export class ShardHost implements AsyncDisposable {
    * another reader has not ended.
    */
   readCopy(shard: number): CopyReader | 'elsewhere' | 'in-use' {
-    const runner = this.#runners[shard];
-    if (runner?.core.serving.role !== 'leader') return 'elsewhere';
-    if (this.#copiesRead.has(shard)) return 'in-use';
-    this.#copiesRead.add(shard);
-    const { engine } = this.#options;
-    const { first, end } = engine.cellsOf(shard);
-    const hasSplit = (): boolean => engine.cellsOf(shard).end !== end;
-    return new CopyReader({
-      copy: {
-        shard,
-        slots: { first: first * slotsPerCell, last: end * slotsPerCell - 1 },
-        setEntriesNeeded: (isNeeded) => runner.setEntriesNeeded(isNeeded),
-        readPart: (cursor, after) => (hasSplit() ? 'moved' : runner.readPart(cursor, after)),
-      },
-      pace: this.#pace,
-      onClose: () => this.#copiesRead.delete(shard),
-    });
+    return this.#backupReads.readCopy(shard);
   }
 
   /** Returns the free memory of a shard's fullest follower. Infinity: it is not known. */
