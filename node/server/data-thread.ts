@@ -28,7 +28,8 @@ import { KeyspaceNotifications } from '../resp/notifications/keyspace-notificati
 import { PubSub } from '../resp/pubsub/pubsub.ts';
 import type { Question } from '../resp/questions.ts';
 import type { Services } from '../resp/resp-context.ts';
-import { type AnyPort, RespServer } from '../resp/resp-server.ts';
+import { RespServer } from '../resp/resp-server.ts';
+import type { AnyPort } from '../resp/resp-server-options.ts';
 import { SlowLog } from '../resp/slow-log.ts';
 import { TopologyHolder } from '../resp/topology-holder.ts';
 import { Tracking } from '../resp/tracking/tracking.ts';

@@ -18,7 +18,8 @@ import { KeyspaceNotifications } from '../../resp/notifications/keyspace-notific
 import { PubSub, type PubSubOptions } from '../../resp/pubsub/pubsub.ts';
 import { type MeshPorts, makeThreadMesh } from '../../resp/pubsub/thread-mesh.ts';
 import type { Services } from '../../resp/resp-context.ts';
-import { type AnyPort, type RespOptions, RespServer, type Times } from '../../resp/resp-server.ts';
+import { RespServer } from '../../resp/resp-server.ts';
+import type { AnyPort, RespOptions, Times } from '../../resp/resp-server-options.ts';
 import { SlowLog } from '../../resp/slow-log.ts';
 import { TopologyHolder } from '../../resp/topology-holder.ts';
 import { Tracking } from '../../resp/tracking/tracking.ts';
