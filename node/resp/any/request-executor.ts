@@ -29,8 +29,8 @@ import { Reply } from '../resp-reply.ts';
 import { scriptPermission } from '../script-permission.ts';
 import { EngineHandles } from './engine-handles.ts';
 import { forwardingLimits } from './limits.ts';
+import { RequestReplies } from './request-replies.ts';
 import { ShardCaller } from './shard-caller.ts';
-import { refuseLastReply } from './too-long-replies.ts';
 
 export interface ExecutorContext {
   readonly engine: Engine;
@@ -57,15 +57,12 @@ export interface Requester {
   onFault?(): void;
 }
 
-const lineEnd = Buffer.from('\r\n');
 const nothing = Buffer.alloc(0);
 /** Their replies don't depend on a shard. */
 const commandsOfNode: ReadonlySet<string> = new Set([
   ...['CHANGEDKEYS', 'CLIENT', 'COUNTRECEIVERS', 'EVENTTYPES', 'PUBSUB', 'SCRIPT'],
   ...['BGREWRITEAOF', 'BGSAVE', 'LASTSAVE', 'SAVE'],
 ]);
-/** A recorded answer begins with the length of the commands that it covers. */
-const coveredBytes = 4;
 /** The beginning of a transaction (any-transaction.ts). */
 const transaction = /^\*\d+\r\n\$\d+\r\n(MULTI|WATCHVERSION)\r\n/;
 const transactionBytes = 32;
@@ -108,10 +105,7 @@ class Execution implements Parked, Holder {
   readonly #options: ExecutionOptions;
   /** Length of the commands that were executed. */
   #at = 0;
-  #replies: Uint8Array[] = [];
-  /** The first command without a record, and the index of its reply. */
-  #unrecordedAt = 0;
-  #unrecordedReply = 0;
+  readonly #replies = new RequestReplies();
   /** Number of parts with a record. */
   #recorded = 0;
   /** This attempt has executed a part. */
@@ -232,14 +226,12 @@ class Execution implements Parked, Holder {
 
   /** Uses the recorded answer of an earlier attempt. */
   #repeat(result: Uint8Array): void {
-    if (this.#replies.length > this.#unrecordedReply) {
+    if (this.#replies.hasUnrecorded) {
       // Another attempt has overtaken this one, whose connection can be inside of a transaction or a long reply.
       this.#failure = 'unknown';
       return;
     }
-    const covered = Buffer.from(result.buffer, result.byteOffset).readUInt32LE();
-    this.#replies.push(result.subarray(coveredBytes));
-    this.#at = this.#unrecordedAt + covered;
+    this.#at = this.#replies.addRecord(result);
     this.#hasFinalPart = true;
     this.#markRecorded();
   }
@@ -262,7 +254,7 @@ class Execution implements Parked, Holder {
     const end = start + consumed;
     // The reply of a command in JavaScript comes later, so the record ends before this command.
     this.#at = stop === Stop.Call ? this.#startOfLast(commands) : end;
-    if (outputEnd > 0) this.#replies.push(Buffer.from(engine.output.subarray(0, outputEnd)));
+    if (outputEnd > 0) this.#replies.add(Buffer.from(engine.output.subarray(0, outputEnd)));
     this.#replyBytes += outputEnd;
     const isCopied = stop !== Stop.LongValue || this.#copyLongValue();
     this.#options.context.pubsub.publishKept();
@@ -315,10 +307,7 @@ class Execution implements Parked, Holder {
   /** The command that ends at `#at` gets an error, and is the last one of this answer. */
   #cutOffReply(): void {
     const { commands } = this.#options.request;
-    const unrecorded = this.#replies.splice(this.#unrecordedReply);
-    this.#replies.push(
-      refuseLastReply(unrecorded, commands.subarray(this.#unrecordedAt, this.#at)),
-    );
+    this.#replies.refuseLast(commands, this.#at);
     this.#isPartial = true;
     this.#isCutOff = true;
   }
@@ -345,8 +334,8 @@ class Execution implements Parked, Holder {
     this.#at = frameEnd(commands, this.#at, commands.length);
     const reply = new Reply(protocol);
     reply.nullArray();
-    this.#replies.push(reply.bytes());
-    if (needed > 0) this.#replies.push(engine.output.slice(outputEnd, outputEnd + needed));
+    this.#replies.add(reply.bytes());
+    if (needed > 0) this.#replies.add(engine.output.slice(outputEnd, outputEnd + needed));
     return true;
   }
 
@@ -379,7 +368,7 @@ class Execution implements Parked, Holder {
     }
     const reply = new Reply(protocol);
     const finish = (): void => {
-      this.#replies.push(reply.bytes());
+      this.#replies.add(reply.bytes());
       if (isForNode) return;
       const hasSplit = this.#locateShard() !== shard || this.#isDivided;
       if (hasSplit || epochOf(engine, shard) !== epoch) this.#failure = 'not-executed';
@@ -405,7 +394,7 @@ class Execution implements Parked, Holder {
     const { address, offset, length } = engine.result;
     const { valueBytesMax } = engine.arena.options;
     const fits = length <= Math.max(forwardingLimits.collectedReplyBytesMax, valueBytesMax);
-    if (fits) this.#replies.push(Buffer.from(engine.view(address + offset, length)), lineEnd);
+    if (fits) this.#replies.addLongValue(engine.view(address + offset, length));
     engine.unpin(address);
     this.#replyBytes += length;
     return fits;
@@ -421,9 +410,7 @@ class Execution implements Parked, Holder {
       this.#abandon(id);
       return;
     }
-    const covered = Buffer.alloc(coveredBytes);
-    covered.writeUInt32LE(this.#at - this.#unrecordedAt);
-    const result = Buffer.concat([covered, ...this.#replies.slice(this.#unrecordedReply)]);
+    const result = this.#replies.encodeRecord(this.#at);
     const sessions = context.sessions(shard);
     if (sessions?.recordAnswer(id, result) === false) this.#failure = 'unknown';
     if (isAlone) sessions?.commitAlone(context.clock.nowMs());
@@ -434,8 +421,7 @@ class Execution implements Parked, Holder {
 
   #markRecorded(): void {
     this.#recorded++;
-    this.#unrecordedAt = this.#at;
-    this.#unrecordedReply = this.#replies.length;
+    this.#replies.markRecorded(this.#at);
   }
 
   #abandon(id: RequestId | undefined): void {
@@ -472,7 +458,6 @@ class Execution implements Parked, Holder {
   #finishIfCommitted(): void {
     if (this.#batches > 0) return;
     const { handles, handle, requester, request } = this.#options;
-    const [first = nothing] = this.#replies;
     if (this.#failure !== undefined) {
       handles.drop(handle);
       // The first commands may be executed, though the last ones are not.
@@ -482,10 +467,7 @@ class Execution implements Parked, Holder {
     } else {
       if (this.#isCutOff) handles.drop(handle);
       else handles.release(handle, request.protocol);
-      requester.onAnswer(
-        'executed',
-        this.#replies.length > 1 ? Buffer.concat(this.#replies) : first,
-      );
+      requester.onAnswer('executed', this.#replies.joinReplies());
     }
   }
 }
