@@ -45,6 +45,11 @@ describe('the version of the repository', () => {
     );
   });
 
+  it('adds no second section for a version that has its date', () => {
+    const dated = new Map([['CHANGELOG.md', '# C\n\n## 1.0.0 (2026-12-01)\n\n- x\n']]);
+    expect([...setVersion(dated, '1.0.0')]).to.deep.equal([]);
+  });
+
   it('must be a valid version', () => {
     expect(() => setVersion(texts, 'v1')).to.throw(RangeError, '"v1" is not a version');
   });

@@ -69,7 +69,8 @@ function withLockedVersion(text: string, version: string): string {
 
 /** Gives the newest section the new version. If that section was released, adds a new one. */
 function withSection(text: string, version: string): string {
-  const [heading = '', state] = /^## \S+ \((.+)\)$/m.exec(text) ?? [];
+  const [heading = '', newest, state] = /^## (\S+) \((.+)\)$/m.exec(text) ?? [];
+  if (newest === version) return text;
   const fresh = `## ${version} (unreleased)`;
   return text.replace(heading, state === 'unreleased' ? fresh : `${fresh}\n\n${heading}`);
 }
