@@ -122,13 +122,19 @@ export const engineLimits = {
   streamSegmentEntriesMax: 100,
   streamSegmentBytesMax: 4096,
   /**
+   * In a long stream, a segment has room for this many entries if they begin below the offset. So 10,000 long entries
+   * fit, which BullMQ keeps by default. More: each new entry copies more of the earlier ones.
+   */
+  streamSegmentEntriesMin: 4,
+  streamEntryOffsetBytesMax: 262_144,
+  /**
    * Segments that end where Redis ends its nodes, so that `MAXLEN ~` trims short streams alike. They can be half empty.
    * More: a stream is full earlier.
    */
   streamExactSegmentsMax: 64,
   /**
-   * Segments of a stream: about 400,000 entries or 16 MiB. A new entry copies a list of all segments, in about 10 µs, and
-   * XTRIM removes them all in 4 ms.
+   * Segments of a stream: 400,000 short entries or 16,000 long ones. A new entry copies a list of all segments, in about
+   * 10 µs, and XTRIM removes them all in 4 ms.
    */
   streamSegmentsMax: 4096,
   /** How often XREADGROUP stores that a consumer has asked for entries, if there are none. Each time is a write. */

@@ -136,20 +136,49 @@ describe('streams', () => {
     expect(lengthOf(harness)).to.equal(segment + 1);
   });
 
+  it('keep 10,000 long entries, as BullMQ does with the results of its jobs', () => {
+    const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+    const value = 'x'.repeat(5_000);
+    for (let id = 1; id <= 11_000; id++) {
+      const reply = run(harness, ['XADD', 's', 'MAXLEN', '~', '10000', `${id}-0`, 'f', value]);
+      expect(reply).to.equal(bulk(`${id}-0`));
+    }
+    expect(lengthOf(harness)).to.be.within(10_000, 10_003);
+  }).timeout(30_000);
+
+  for (const bytes of [5_000, 90_000, 300_000]) {
+    it(`find each entry of ${bytes} bytes in a long stream`, () => {
+      const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+      const send = (line: string): string => run(harness, line.split(' '));
+      const entries = (...ids: number[]): string =>
+        shown(ids.map((ms) => ({ ms, value: `${ms}`.padEnd(bytes, 'x') })));
+      for (let ms = 1; ms <= 80; ms++) send(`XADD s ${ms}-0 f ${`${ms}`.padEnd(bytes, 'x')}`);
+      send('XGROUP CREATE s g 0');
+      expect(send('XCLAIM s g ann 0 74 75 76 FORCE')).to.equal(entries(74, 75, 76));
+      expect(send('XDEL s 80 71 72 78')).to.equal(':4\r\n');
+      expect(send('XACKDEL s g IDS 1 75')).to.equal('*1\r\n:1\r\n');
+      send('XTRIM s MINID 70');
+      expect(send('XRANGE s - +')).to.equal(entries(70, 73, 74, 76, 77, 79));
+      send('DEL s');
+      expectNoLeak(harness);
+    });
+  }
+
   it('have limits, whose errors name the way out', () => {
-    const harness = makeHarness();
+    const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
     const { collectionBytesMax, streamSegmentsMax, streamSegmentBytesMax } = engineLimits;
     const add = (value: string, ...options: string[]): string =>
       run(harness, ['XADD', 's', ...options, '*', 'f', value]);
     expect(add('x'.repeat(collectionBytesMax))).to.match(/^-ERR a stream may have at most/);
-    // A segment of its own for each entry.
     const value = 'x'.repeat(streamSegmentBytesMax);
-    const segments = streamSegmentsMax + engineLimits.streamExactSegmentsMax;
-    for (let count = 0; count < segments; count++) add(value);
+    const { streamSegmentEntriesMin, streamExactSegmentsMax } = engineLimits;
+    const entries = streamSegmentsMax * streamSegmentEntriesMin + streamExactSegmentsMax;
+    for (let count = 0; count < entries; count++) add(value);
+    expect(lengthOf(harness)).to.equal(entries);
     expect(add(value)).to.match(/^-ERR a stream may have at most .* trim it with MAXLEN/);
-    expect(add(value, 'MAXLEN', '~', '4000')).to.match(/^\$/);
-    expect(lengthOf(harness)).to.equal(4000);
-    expect(run(harness, ['XTRIM', 's', 'MAXLEN', '0'])).to.equal(':4000\r\n');
+    expect(add(value, 'MAXLEN', '~', '16001')).to.match(/^\$/);
+    expect(lengthOf(harness)).to.equal(16_001);
+    expect(run(harness, ['XTRIM', 's', 'MAXLEN', '0'])).to.equal(':16001\r\n');
     run(harness, ['DEL', 's']);
     expectNoLeak(harness);
   });

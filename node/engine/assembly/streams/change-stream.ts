@@ -2,8 +2,8 @@
 import {
   CHANGE_TRIMMED_ADDITION,
   COLLECTION_BYTES_MAX,
+  STREAM_ENTRY_OFFSET_BYTES_MAX,
   STREAM_EXACT_SEGMENTS_MAX,
-  STREAM_SEGMENT_BYTES_MAX,
   STREAM_SEGMENT_ENTRIES_MAX,
   STREAM_SEGMENTS_MAX,
 } from '../generated/constants';
@@ -239,9 +239,9 @@ export function storeCut(thread: Thread, target: Target, cut: StreamCut): i32 {
   return storeStream(thread, target);
 }
 
-/** Place of an entry in a list: its segment, and its offset there. No entry begins behind the bytes of a segment. */
+/** Place of an entry in a list: its segment, and its offset there, which `opensSegment` limits. */
 export function placeOfEntry(segment: u32, offset: u32): u32 {
-  return segment * STREAM_SEGMENT_BYTES_MAX + offset;
+  return segment * STREAM_ENTRY_OFFSET_BYTES_MAX + offset;
 }
 
 /**
@@ -255,7 +255,7 @@ export function buildWithout(thread: Thread, target: Target, list: usize, count:
   const inlined: u32 = isSmall ? bytesWithout(target, 0, list, count) : 0;
   // The pages of a large stream come first, because both use the same scratch memory.
   for (let next: u32 = 0; !isSmall && next < count; ) {
-    const number = load<u32>(list + (<usize>next << 2)) / STREAM_SEGMENT_BYTES_MAX;
+    const number = load<u32>(list + (<usize>next << 2)) / STREAM_ENTRY_OFFSET_BYTES_MAX;
     const removed = countInSegment(list, next, count, number);
     if (!removeFromPage(thread, target, number, list + (<usize>next << 2), removed)) return 0;
     next += removed;
@@ -292,14 +292,14 @@ export function noteDeleted(end: usize, highest: StreamId): void {
 /** Returns how many entries of the list, from `first` on, are in a segment. */
 function countInSegment(list: usize, first: u32, count: u32, number: u32): u32 {
   let next = first;
-  while (next < count && load<u32>(list + (<usize>next << 2)) / STREAM_SEGMENT_BYTES_MAX == number) next++;
+  while (next < count && load<u32>(list + (<usize>next << 2)) / STREAM_ENTRY_OFFSET_BYTES_MAX == number) next++;
   return next - first;
 }
 
 function countEmptied(target: Target, list: usize, count: u32): u32 {
   let emptied: u32 = 0;
   for (let next: u32 = 0; next < count; ) {
-    const number = load<u32>(list + (<usize>next << 2)) / STREAM_SEGMENT_BYTES_MAX;
+    const number = load<u32>(list + (<usize>next << 2)) / STREAM_ENTRY_OFFSET_BYTES_MAX;
     const removed = countInSegment(list, next, count, number);
     if (removed == segmentAt(target.end, number).entries) emptied++;
     next += removed;
@@ -312,7 +312,7 @@ function bytesWithout(target: Target, number: u32, list: usize, count: u32): u32
   let bytes = segmentBytes(target, number);
   const start = segmentStart(target, number);
   for (let index: u32 = 0; index < count; index++) {
-    const at = start + load<u32>(list + (<usize>index << 2)) % STREAM_SEGMENT_BYTES_MAX;
+    const at = start + load<u32>(list + (<usize>index << 2)) % STREAM_ENTRY_OFFSET_BYTES_MAX;
     bytes -= <u32>(entryEnd(at) - at);
   }
   return bytes;
@@ -323,7 +323,7 @@ function copyWithout(to: usize, target: Target, number: u32, list: usize, count:
   let from = start;
   let at = to;
   for (let index: u32 = 0; index < count; index++) {
-    const removed = start + load<u32>(list + (<usize>index << 2)) % STREAM_SEGMENT_BYTES_MAX;
+    const removed = start + load<u32>(list + (<usize>index << 2)) % STREAM_ENTRY_OFFSET_BYTES_MAX;
     copyBytes(at, from, <u32>(removed - from));
     at += removed - from;
     from = entryEnd(removed);

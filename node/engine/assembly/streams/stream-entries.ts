@@ -5,7 +5,7 @@
  *   groups   stream-groups.ts
  *   head     StreamHead
  *
- * Segments contain the entries in the order of their IDs: up to 100 of them, or 4 KiB. The only segment of a small stream is
+ * Segments contain the entries in the order of their IDs: up to 100 (`opensSegment`). The only segment of a small stream is
  * in front of its root. The segments of a large one are in pages of their own, and its root is in page 0
  * (collections/page-records.ts). So a new entry changes few bytes, all close to the end.
  *
@@ -13,7 +13,13 @@
  * length again. So it can be read in both directions. A length below 255 has one byte. Otherwise this byte is 255, and the
  * length has four more bytes.
  */
-import { STREAM_EXACT_SEGMENTS_MAX, STREAM_SEGMENT_BYTES_MAX, STREAM_SEGMENT_ENTRIES_MAX } from '../generated/constants';
+import {
+  STREAM_ENTRY_OFFSET_BYTES_MAX,
+  STREAM_EXACT_SEGMENTS_MAX,
+  STREAM_SEGMENT_BYTES_MAX,
+  STREAM_SEGMENT_ENTRIES_MAX,
+  STREAM_SEGMENT_ENTRIES_MIN,
+} from '../generated/constants';
 import { otherScratch, Thread } from '../arena-layout';
 import { Target } from '../collections/collection-access';
 import { integerOfItem, itemEnd } from '../collections/page';
@@ -52,11 +58,13 @@ export const SEGMENT_BYTES: u32 = 24;
 
 /**
  * Whether an entry of `added` bytes begins a new segment. In a long stream, an entry must only begin within the limit of
- * the last segment. Otherwise segments can be half empty, and the stream would be full too early.
+ * the last segment, and a few long entries share one. Otherwise the stream would be full too early.
  */
 export function opensSegment(segments: u32, last: Segment, lastBytes: u32, added: u32): bool {
-  const wanted = lastBytes + (segments <= STREAM_EXACT_SEGMENTS_MAX ? added : 1);
-  return last.entries >= STREAM_SEGMENT_ENTRIES_MAX || wanted > STREAM_SEGMENT_BYTES_MAX;
+  if (last.entries >= STREAM_SEGMENT_ENTRIES_MAX) return true;
+  if (segments <= STREAM_EXACT_SEGMENTS_MAX) return lastBytes + added > STREAM_SEGMENT_BYTES_MAX;
+  if (last.entries < STREAM_SEGMENT_ENTRIES_MIN) return lastBytes >= STREAM_ENTRY_OFFSET_BYTES_MAX;
+  return lastBytes >= STREAM_SEGMENT_BYTES_MAX;
 }
 export const ROOT_PAGE: u32 = 0;
 export const FIRST_SEGMENT_PAGE: u32 = 1;
@@ -270,8 +278,8 @@ export function seekSegmentEnd(cursor: EntryCursor, number: u32): void {
 
 /** Moves to an entry whose segment and offset are known (`placeOfEntry`). */
 export function seekPlace(cursor: EntryCursor, place: u32): void {
-  enterSegment(cursor, place / STREAM_SEGMENT_BYTES_MAX);
-  readEntry(cursor, cursor.from + (place % STREAM_SEGMENT_BYTES_MAX));
+  enterSegment(cursor, place / STREAM_ENTRY_OFFSET_BYTES_MAX);
+  readEntry(cursor, cursor.from + (place % STREAM_ENTRY_OFFSET_BYTES_MAX));
 }
 
 /** Whether the last ID of a stream has changed. Clients that wait for entries then read again. */
