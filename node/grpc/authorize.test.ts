@@ -1,12 +1,14 @@
 import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
+import type { Readable } from 'node:stream';
 import { credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { BackupClient } from '@r-db/proto/generated/rdb/v1/backup.ts';
-import { GetRequest, SetRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { GetRequest, ScanRequest, SetRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
 import { after, afterEach, before, beforeEach, describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
 import { UserDirectory } from '../access/user-directory.ts';
+import type { CopyReader } from '../replication/copy-reader.ts';
 import { type GrpcHarness, startGrpcHarness } from './testing/grpc-harness.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
@@ -22,15 +24,18 @@ const files = new Map([
   ['team', 'word'],
 ]);
 
+function tableOf(listed: string) {
+  const settings = { users: listed, password: undefined, passwordsDirectory: '/x' };
+  return new UserReader().read(settings, files).table;
+}
+
 describe('users of gRPC', () => {
   let harness: GrpcHarness;
   let directory: UserDirectory;
   before(async () => {
     const engine = new MemoryEngine({ shards: 4, keyBytesMax: 100, valueBytesMax: 1024 });
     engine.leadAll();
-    const settings = { users, password: undefined, passwordsDirectory: '/x' };
-    const { table } = new UserReader().read(settings, files);
-    directory = new UserDirectory(table);
+    directory = new UserDirectory(tableOf(users));
     harness = await startGrpcHarness(engine.asEngine(), { users: directory, callBytesMax });
   });
   after(() => harness[Symbol.asyncDispose]());
@@ -126,6 +131,49 @@ describe('users of gRPC', () => {
     expect(await read('ops:secret')).to.match(/^14 UNAVAILABLE: no node is known/);
     backup.close();
   });
+
+  for (const [change, after] of [
+    ['removal', []],
+    ['move to another database', [{ name: 'ops', access: 'Admin', database: 2 }]],
+  ] as const) {
+    const changeUser = (own: UserDirectory): void => own.update(tableOf(JSON.stringify(after)));
+    const expectRefusal = async (call: Readable): Promise<void> => {
+      const first = await once(call, 'data').catch(String);
+      expect(first).to.match(/PERMISSION_DENIED|UNAUTHENTICATED/);
+    };
+
+    it(`get no further part of a backup after their ${change}`, async () => {
+      const own = new UserDirectory(tableOf(users));
+      const reader: Partial<CopyReader> = {
+        ...{ slots: { first: 0, last: 1 }, isAtEnd: true, [Symbol.dispose]: () => undefined },
+        next: async () => {
+          changeUser(own);
+          return { entries: [], cut: Buffer.from('secret') };
+        },
+      };
+      const options = { users: own, readCopy: () => reader as CopyReader };
+      await using node = await startGrpcHarness(
+        new MemoryEngine({ shards: 1 }).asEngine(),
+        options,
+      );
+      const backup = new BackupClient(node.address, credentials.createInsecure());
+      const call = backup.readShard({ shard: 0 }, metadataOf('ops:secret'));
+      await expectRefusal(call).finally(() => backup.close());
+    });
+
+    it(`get no further page of a scan after their ${change}`, async () => {
+      const own = new UserDirectory(tableOf(users));
+      const engine = new MemoryEngine({ shards: 1 });
+      engine.leadAll();
+      const scan = engine.scan.bind(engine);
+      engine.scan = (...given) => {
+        changeUser(own);
+        return scan(...given);
+      };
+      await using node = await startGrpcHarness(engine.asEngine(), { users: own });
+      await expectRefusal(node.keyValue.scan(ScanRequest.create(), metadataOf('ops:secret')));
+    });
+  }
 
   describe('while strangers send calls', () => {
     let session: ClientHttp2Session;

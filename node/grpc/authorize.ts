@@ -104,8 +104,8 @@ export function findRightsProblem(
   { key, writes }: { readonly key: Uint8Array; readonly writes: boolean },
 ): OperationError | undefined {
   if (user.isUnlimited) return undefined;
-  if (!user.isLoggedIn) return operationError('UNAUTHENTICATED', `there is no user ${user.name}`);
-  if (!user.mayUseDatabase(0)) return otherDatabaseError(user);
+  const problem = findDatabaseProblem(user);
+  if (problem !== undefined) return problem;
   if (writes && !user.mayWrite) {
     return operationError('PERMISSION_DENIED', `user ${user.name} may only read`);
   }
@@ -114,8 +114,19 @@ export function findRightsProblem(
     : operationError('PERMISSION_DENIED', `user ${user.name} may not use this key`);
 }
 
+/** Returns the user of a call. Throws CallError unless it may use database 0. */
+export function requireDatabase(context: GrpcContext, call: Call): User {
+  const user = userOf(context, call);
+  const problem = findDatabaseProblem(user);
+  if (problem !== undefined) throw new CallError(problem);
+  return user;
+}
+
 /** gRPC has only database 0. */
-export function otherDatabaseError({ name, database }: User): OperationError {
+function findDatabaseProblem(user: User): OperationError | undefined {
+  const { name, database } = user;
+  if (!user.isLoggedIn) return operationError('UNAUTHENTICATED', `there is no user ${name}`);
+  if (user.mayUseDatabase(0)) return undefined;
   const message = `user ${name} may only use database ${database}, which needs the Redis protocol`;
   return operationError('PERMISSION_DENIED', message);
 }

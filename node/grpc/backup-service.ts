@@ -47,6 +47,8 @@ async function readShard(
   do {
     const part = await reader.next();
     if (typeof part === 'string') throw new CallError(interruption(shard, part));
+    // Rights can change during a call.
+    requireAllRights(context, call);
     const entries = part.entries.map((entry) => Buffer.from(entry));
     if (!(await writeMessage(call, { format, entries, cut: part.cut }))) return;
     format = undefined;

@@ -8,7 +8,7 @@ import { shardsMax } from '@r-db/proto/limits.ts';
 import { Glob } from '../engine/glob.ts';
 import type { ScanOptions, ScanResult } from '../engine/shard-scanner.ts';
 import { matchingEntries } from '../runtime/scan-match.ts';
-import { otherDatabaseError, userOf } from './authorize.ts';
+import { requireDatabase } from './authorize.ts';
 import type { WaitLimit } from './batch.ts';
 import { CallError, waitLimitOf, writeMessage } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
@@ -30,8 +30,7 @@ type ScanCall = ServerWritableStream<ScanRequest, ScanResponse>;
 
 export async function runScan(context: GrpcContext, call: ScanCall): Promise<void> {
   const { request } = call;
-  const user = userOf(context, call);
-  if (!user.mayUseDatabase(0)) throw new CallError(otherDatabaseError(user));
+  requireDatabase(context, call);
   let shards = shardsOf(context, request);
   const options = optionsOf(request);
   const token = tokenOf(request, shards);
@@ -62,6 +61,8 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
       if (request.shards.length === 0) shards = [...new Set([...shards, ...known])];
       const next = nextToken(shards, { place, cursor, generation });
       const matching = await matchingEntries(result.entries, options.match, { time, isGone });
+      // Rights can change during a call.
+      const user = requireDatabase(context, call);
       const entries = user.hasAllKeys
         ? matching
         : matching.filter(({ key }) => user.mayAccess(key));

@@ -20,6 +20,7 @@ import { ClientTime } from '../../runtime/client-time.ts';
 import type { Topology } from '../../runtime/topology.ts';
 import { Turn } from '../../runtime/turn.ts';
 import type { Certificates } from '../../sockets/tls-acceptor.ts';
+import type { GrpcContext } from '../grpc-context.ts';
 import { type GrpcServer, startGrpcServer } from '../grpc-server.ts';
 
 export interface GrpcHarness extends AsyncDisposable {
@@ -50,6 +51,7 @@ export async function startGrpcHarness(
     connectionsMax = 100,
     callBytesMax = 2 ** 28,
     certificates = undefined as Certificates | undefined,
+    readCopy = (() => 'elsewhere') as GrpcContext['readCopy'],
     users = new UserDirectory(),
     workMs = (): number => Math.floor(performance.now()),
   } = {},
@@ -92,7 +94,7 @@ export async function startGrpcHarness(
     batches: new Batches({ engine, onGathered: () => undefined }),
     otherLeader: (shard) => otherLeaders.get(shard),
     sessions,
-    readCopy: () => 'elsewhere',
+    readCopy,
     requestMove: async (order) => {
       moves.push(order);
       return refusal.move;
