@@ -149,7 +149,7 @@ export const reasons = {
   Evictable: {
     OneAtATime: {
       status: true,
-      meaning: 'Kubernetes can evict one pod, because other nodes have its data.',
+      meaning: 'Kubernetes can evict one pod at a time.',
       action: nothing,
     },
     MovingData: {

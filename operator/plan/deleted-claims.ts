@@ -12,8 +12,9 @@ export function deletedClaimsText(observed: Observed): string | undefined {
   const nodes = observed.nodes.filter((node) => !node.isLeaving && hasDeletedClaim(observed, node));
   if (nodes.length === 0) return undefined;
   const { name, namespace } = observed.cluster.metadata;
+  const first = observed.nodes.length === 1 ? ', first add a second node, and then run' : '';
   return (
     `PersistentVolumeClaims ${namesText(nodes.map((node) => claimOfNode(node.name)))} were deleted, and end with their pods. ` +
-    `For new volumes: kubectl -n ${namespace} rollout restart statefulset/${name}`
+    `For new volumes${first}: kubectl -n ${namespace} rollout restart statefulset/${name}`
   );
 }

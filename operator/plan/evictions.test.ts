@@ -13,6 +13,12 @@ describe('evictions', () => {
 
   const most = () => world.get(resourceTypes.PodDisruptionBudget, 'demo').spec?.['maxUnavailable'];
 
+  it('are not called safe if no other node can take the data', async () => {
+    world.create({ nodes: 1, replicationFactor: 1 });
+    await world.settle();
+    expect(world.condition('Evictable')?.message).to.include('no other node can take its data');
+  });
+
   it('are possible one at a time while all nodes are ready', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

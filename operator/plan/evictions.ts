@@ -95,12 +95,17 @@ export function judgeEvictable(context: Context): NewCondition {
   const { resolved, cluster, findings, nowMs } = context;
   const cutOff = cutOffText(context);
   if (cutOff !== undefined) return newCondition('Evictable', 'NodesCutOff', cutOff);
-  const { blockers, shards, moving = [] } = planEvictions(context);
+  const { maxUnavailable, blockers, shards, moving = [] } = planEvictions(context);
   if (moving.length > 0) {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
     return newCondition('Evictable', 'MovingData', text);
   }
-  if (blockers.length === 0) return newCondition('Evictable', 'OneAtATime');
+  if (blockers.length === 0) {
+    const risksData = cluster.spec.replicationFactor === 1 && maxUnavailable > 0;
+    const warning =
+      'Kubernetes can evict one pod, but no other node can take its data. Without a volume, the data is lost';
+    return newCondition('Evictable', 'OneAtATime', risksData ? warning : undefined);
+  }
   const before = cluster.status?.conditions?.find(({ type }) => type === 'Evictable');
   const sinceMs = before?.status === 'False' ? Date.parse(before.lastTransitionTime) : nowMs;
   const leftMs = sinceMs + limits.unhealthyAfterMs - nowMs;
