@@ -122,10 +122,11 @@ export const engineLimits = {
   streamSegmentEntriesMax: 100,
   streamSegmentBytesMax: 4096,
   /**
-   * In a long stream, a segment has room for this many entries if they begin below the offset. So 10,000 long entries
-   * fit, which BullMQ keeps by default. More: each new entry copies more of the earlier ones.
+   * In a long stream, a segment has room for this many entries if they begin below the offset. BullMQ keeps 10,000
+   * entries, and adds up to 1,000 in one script. Fewer: their copies of the list of segments exceed the limit of a script.
+   * More: each new entry copies more of the earlier ones.
    */
-  streamSegmentEntriesMin: 4,
+  streamSegmentEntriesMin: 16,
   streamEntryOffsetBytesMax: 262_144,
   /**
    * Segments that end where Redis ends its nodes, so that `MAXLEN ~` trims short streams alike. They can be half empty.
@@ -133,7 +134,7 @@ export const engineLimits = {
    */
   streamExactSegmentsMax: 64,
   /**
-   * Segments of a stream: 400,000 short entries or 16,000 long ones. A new entry copies a list of all segments, in about
+   * Segments of a stream: 400,000 short entries or 65,000 long ones. A new entry copies a list of all segments, in about
    * 10 µs, and XTRIM removes them all in 4 ms.
    */
   streamSegmentsMax: 4096,

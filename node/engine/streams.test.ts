@@ -143,7 +143,7 @@ describe('streams', () => {
       const reply = run(harness, ['XADD', 's', 'MAXLEN', '~', '10000', `${id}-0`, 'f', value]);
       expect(reply).to.equal(bulk(`${id}-0`));
     }
-    expect(lengthOf(harness)).to.be.within(10_000, 10_003);
+    expect(lengthOf(harness)).to.be.within(10_000, 10_015);
   }).timeout(30_000);
 
   for (const bytes of [5_000, 90_000, 300_000]) {
@@ -170,15 +170,17 @@ describe('streams', () => {
     const add = (value: string, ...options: string[]): string =>
       run(harness, ['XADD', 's', ...options, '*', 'f', value]);
     expect(add('x'.repeat(collectionBytesMax))).to.match(/^-ERR a stream may have at most/);
-    const value = 'x'.repeat(streamSegmentBytesMax);
     const { streamSegmentEntriesMin, streamExactSegmentsMax } = engineLimits;
     const entries = streamSegmentsMax * streamSegmentEntriesMin + streamExactSegmentsMax;
-    for (let count = 0; count < entries; count++) add(value);
+    const value = 'x'.repeat(streamSegmentBytesMax / streamSegmentEntriesMin);
+    for (let count = 0; count < entries; count++) {
+      add(count < streamExactSegmentsMax ? 'x'.repeat(streamSegmentBytesMax) : value);
+    }
     expect(lengthOf(harness)).to.equal(entries);
     expect(add(value)).to.match(/^-ERR a stream may have at most .* trim it with MAXLEN/);
-    expect(add(value, 'MAXLEN', '~', '16001')).to.match(/^\$/);
-    expect(lengthOf(harness)).to.equal(16_001);
-    expect(run(harness, ['XTRIM', 's', 'MAXLEN', '0'])).to.equal(':16001\r\n');
+    expect(add(value, 'MAXLEN', '~', '64001')).to.match(/^\$/);
+    expect(lengthOf(harness)).to.equal(64_001);
+    expect(run(harness, ['XTRIM', 's', 'MAXLEN', '0'])).to.equal(':64001\r\n');
     run(harness, ['DEL', 's']);
     expectNoLeak(harness);
   });
@@ -206,10 +208,10 @@ describe('streams', () => {
 
   it('that are full can be copied, also if their first entries are gone', () => {
     const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
-    const value = 'x'.repeat(2_100);
+    const value = 'x'.repeat(400);
     const add = (key: string, id: number): boolean =>
       run(harness, ['XADD', key, `${id}-0`, 'f', value]).startsWith('$');
-    const removed = 300;
+    const removed = 2_000;
     let end = 1;
     for (; add('s', end); end++) {
       if (end === 2 * removed) run(harness, ['XTRIM', 's', 'MAXLEN', `${removed}`]);
