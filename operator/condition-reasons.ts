@@ -295,6 +295,12 @@ export const reasons = {
       action:
         'Bring back the nodes that the message names. If the data can not come back, set the annotation rdb.dev/accept-data-loss to the shards in the message.',
     },
+    LeasesOutdated: {
+      status: true,
+      meaning:
+        'Leases of shards were set back to an older state, for example by a restore of etcd. The operator moves no shard and replaces no pod.',
+      action: 'Delete no pod. Delete the shard Leases, as the runbook describes.',
+    },
     LeasesLost: {
       status: true,
       meaning:

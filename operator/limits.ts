@@ -58,6 +58,8 @@ export const limits = {
   backupEarlyMs: 30_000,
   /** Interval of reconciles without any event. They write nothing if nothing has changed. */
   resyncMs: 60_000,
+  /** Without a sign of a fault, Leases are compared with the knowledge of nodes at most this often. */
+  leaseCheckMs: 45_000,
   /**
    * A repeated watch error is logged as a warning once in this time, and otherwise at debug level.
    */

@@ -21,10 +21,18 @@ export interface KnownShard {
   readonly splitEpoch?: number | undefined;
 }
 
+type LeasePosition = Pick<KnownShard, 'epoch' | 'revision'>;
+
+/** The epoch counts first, because the revisions of a recreated Lease begin again. */
+export function isLaterLease(left: LeasePosition, right: LeasePosition): boolean {
+  return (left.epoch - right.epoch || left.revision - right.revision) > 0;
+}
+
 export class ObservationHistory {
   readonly moves = new MoveProgress();
   readonly operations = new OperationAverages();
   readonly #shards = new Map<string, KnownShard>();
+  readonly #leaseChecksMs = new Map<string, number>();
   readonly #podOfMember = new Map<string, string>();
   readonly #hasPodEnded = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
@@ -75,12 +83,24 @@ export class ObservationHistory {
       before.revision === revision &&
       before.assignment.join() === assignment.join();
     if (same) return;
+    if (before !== undefined && isLaterLease(before, shardState)) {
+      this.planLeaseCheck(clusterUid, 0);
+    }
     const known = { epoch, generation, revision, assignment, inSync, splitEpoch };
     setBounded(this.#shards, key, known);
   }
 
   lastKnownShard(clusterUid: string, shard: number): KnownShard | undefined {
     return this.#shards.get(`${clusterUid}/${shard}`);
+  }
+
+  /** Records when the phase `checkLeases` must ask the nodes again. */
+  planLeaseCheck(clusterUid: string, atMs: number): void {
+    setBounded(this.#leaseChecksMs, clusterUid, atMs);
+  }
+
+  nextLeaseCheckMs(clusterUid: string): number {
+    return this.#leaseChecksMs.get(clusterUid) ?? 0;
   }
 
   /** Records the content of a cluster's Secret, in case somebody deletes the Secret. */

@@ -160,6 +160,10 @@ export interface Findings {
   readonly heldCopies: Map<number, string>;
   /** Nodes that have not read their volumes, although held shards may continue with these. */
   readonly missingVolumes: Set<string>;
+  /** Shards whose Lease is older than one that a node has seen. */
+  readonly outdatedShards: Set<number>;
+  /** Shards that seem lost, although a member of their in-sync set answers. */
+  readonly livingShards: Set<number>;
   /** Shards whose Lease was deleted. */
   readonly shardsWithoutLease: Set<number>;
   /** Names of nodes that must answer before a missing Lease can be created again. */
@@ -199,6 +203,8 @@ export function newFindings(): Findings {
     chosenCopies: new Set(),
     heldCopies: new Map(),
     missingVolumes: new Set(),
+    outdatedShards: new Set(),
+    livingShards: new Set(),
     shardsWithoutLease: new Set(),
     unansweredNodes: new Set(),
     replacement: { kind: 'done' },

@@ -5,10 +5,10 @@
  * A reconcile is level-based: it derives everything from the objects in the API server. So it can
  * run at any time, and continues where an interrupted one stopped.
  *
- * The phases run in this order: `provisionObjects`, `updateRunningNodes`, `carryOutRequests`,
- * `updateAssignments`, `recoverShards`, `restartLostShards`, `recreateLeases`, `replaceNextPod`,
- * `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`, `runBackups`, `runImports`,
- * `reportStatus`. With `spec.hibernate`, only `hibernate` and the last three run.
+ * The phases run in this order: `provisionObjects`, `checkLeases`, `updateRunningNodes`,
+ * `carryOutRequests`, `updateAssignments`, `recoverShards`, `restartLostShards`, `recreateLeases`,
+ * `replaceNextPod`, `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`, `runBackups`,
+ * `runImports`, `reportStatus`. With `spec.hibernate`, only `hibernate` and the last three run.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { messageOf } from './errors.ts';
@@ -22,6 +22,7 @@ import { observeCluster } from './observe-cluster.ts';
 import { autoscale } from './phases/autoscale.ts';
 import { carryOutRequests } from './phases/carry-out-requests.ts';
 import { checkCertificates } from './phases/check-certificates.ts';
+import { checkLeases } from './phases/check-leases.ts';
 import { templateOf } from './phases/choose-pod-template.ts';
 import { endedPodsOf, hibernate } from './phases/hibernate.ts';
 import { provisionObjects } from './phases/provision-objects.ts';
@@ -155,6 +156,9 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await observeRestore(context, view);
     if (await hibernate(context, view)) return;
     await provisionObjects(context, view);
+    await checkLeases(context);
+    // All other phases would decide by in-sync sets that prove nothing.
+    if (findings.outdatedShards.size > 0) return await recreateLeases(context);
     await updateRunningNodes(context);
     await carryOutRequests(context);
     await updateAssignments(context);

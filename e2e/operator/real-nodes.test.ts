@@ -129,4 +129,28 @@ describe('an operator with real nodes', function () {
     expect(world.cluster.status?.lastFailovers?.[0]).to.include({ node: 'demo-1' });
     await allKeysAreThere();
   });
+
+  it('keeps every key if all Leases are set back, and a person follows the runbook', async () => {
+    const { Lease } = resourceTypes;
+    const saved = world.list(Lease);
+    // Afterwards, the saved Leases name only processes that have ended.
+    for (const ordinal of [0, 1, 2]) {
+      const member = String(world.get(Lease, `demo-node-${ordinal}`).spec?.['holderIdentity']);
+      nodes.kill(`demo-${ordinal}`);
+      const hasLeft = () => !annotation('in-sync').join().includes(member);
+      await nodes.converge(() => hasLeft() && copies().every((count) => count === 3) && isWhole());
+    }
+    await client.set('later', 'kept');
+    for (const { metadata, spec } of saved) {
+      world.edit(Lease, metadata.name, (lease) => ({
+        ...{ ...lease, spec },
+        metadata: { ...lease.metadata, annotations: metadata.annotations },
+      }));
+    }
+    await nodes.converge(() => world.reasonOf('Degraded') === 'LeasesOutdated');
+    for (const lease of shards()) world.api.objects.delete(Lease, lease as never);
+    await nodes.converge(() => isWhole() && world.reasonOf('Degraded') === 'NoFault');
+    await allKeysAreThere();
+    expect(await client.getset('later', 'changed')).to.equal('kept');
+  });
 });

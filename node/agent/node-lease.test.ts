@@ -146,6 +146,24 @@ describe('node Lease', () => {
     expect(content().member?.incarnation).to.equal(later.incarnation);
   });
 
+  for (const hasSuccessor of [false, true]) {
+    it(`${hasSuccessor ? 'leaves to a later incarnation' : 'takes again'} a Lease that was set back`, async () => {
+      await make();
+      const first = start(identityOf(0, 1, 'pod-1')).lease;
+      await scheduler.advance(1_000);
+      first[Symbol.dispose]();
+      const saved = stored().raw as { metadata: object };
+      const [own, later] = [identityOf(0, 2, 'pod-2'), identityOf(0, 3, 'pod-3')];
+      start(own);
+      await scheduler.advance(200_000);
+      const { resourceVersion } = stored();
+      server.objects.put({ ...saved, metadata: { ...saved.metadata, resourceVersion } });
+      if (hasSuccessor) start(later);
+      await scheduler.advance(25_000);
+      expect(content().member?.incarnation).to.equal((hasSuccessor ? later : own).incarnation);
+    });
+  }
+
   for (const outage of ['frozen', 'refusing'] as const) {
     it(`survives minutes without a store (${outage})`, async () => {
       await make();

@@ -4,7 +4,8 @@
  *
  * The process that started last under a name owns the Lease. A StatefulSet runs one pod of a name
  * at a time, and if a pod was deleted by force, its replacement should win. An incarnation that
- * loses the Lease to a later one never takes it back.
+ * loses the Lease to a later one never takes it back. But it takes a Lease that was set back to an
+ * earlier incarnation (rule: restored-lease-trusted).
  */
 
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
@@ -52,6 +53,10 @@ export class NodeLease implements Disposable {
   #state: NodeLeaseState = { kind: 'waiting', reason: 'not read yet' };
   #held: Lease | undefined;
   #ended: readonly string[] = [];
+  /** Wall clock. */
+  readonly #startedMs: number;
+  /** The last revision that this incarnation has stored. */
+  #revision = 0;
   #failures = 0;
   /** The last logged reason. The same reason is logged only once in a row. */
   #loggedReason = '';
@@ -61,6 +66,7 @@ export class NodeLease implements Disposable {
 
   constructor(options: NodeLeaseOptions) {
     this.#options = options;
+    this.#startedMs = options.wallMs();
     this.#name = nodeLeaseName(options.identity.cluster, options.identity.ordinal);
   }
 
@@ -161,6 +167,7 @@ export class NodeLease implements Disposable {
       throw new Error(`renewal of Lease ${this.#name}: ${reason}${outcome.message}`);
     }
     this.#held = outcome.lease;
+    this.#revision = content.revision + 1;
     this.#renewedMs = scheduler.nowMs();
     if (this.#state.kind !== 'held') {
       this.#options.log.info({ lease: this.#name, ended: this.#ended }, 'node Lease taken');
@@ -171,11 +178,16 @@ export class NodeLease implements Disposable {
     return limits.renewMs * (1 - limits.renewJitter * this.#options.random());
   }
 
-  #supersededBy({ member }: NodeLeaseContent): boolean {
+  #supersededBy({ member, revision, renewTimeMs = 0 }: NodeLeaseContent): boolean {
     const { identity, log } = this.#options;
     const ours = member?.incarnation === identity.incarnation;
     if (this.#renewedMs === undefined || member === undefined || ours) return false;
     const by = `${member.node}/${member.incarnation}`;
+    // A later incarnation also has a low revision if it has taken a restored Lease, or a new one.
+    if (revision < this.#revision && renewTimeMs < this.#startedMs) {
+      log.warn({ lease: this.#name, by }, 'this node’s Lease was set back to an older state');
+      return false;
+    }
     this.#state = { kind: 'superseded', by };
     log.error({ lease: this.#name, by }, 'another incarnation has this node’s Lease');
     return true;

@@ -41,6 +41,7 @@ export async function recoverShards(context: Context): Promise<void> {
   });
   const recovered: Recovered[] = [];
   await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
+    if (findings.livingShards.has(loss.shard)) return;
     const recovery = planShard(context, loss, answers);
     // No node has a copy, so `restartLostShards` decides.
     if (recovery.kind === 'lost') return;

@@ -9,6 +9,7 @@ import type { NodeReplicas, ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
+import { isLaterLease } from '../observation-history.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
@@ -18,7 +19,7 @@ import {
   type RecreatedLeaseInput,
 } from '../plan/plan-recreated-lease.ts';
 import { planStoredLease } from '../plan/plan-stored-lease.ts';
-import { cannotStartNode } from '../plan/pod-health.ts';
+import { cannotStartNode, mayRun } from '../plan/pod-health.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -30,22 +31,22 @@ export async function recreateLeases(context: Context): Promise<void> {
   const { findings, observed } = context;
   if (findings.shardsWithoutLease.size === 0) return;
   const shards = [...findings.shardsWithoutLease];
-  const holders = new Map(shards.map((shard) => [shard, possibleHolders(context, shard)]));
-  const asked = new Set([...holders.values()].flatMap((names) => [...names]));
+  const asked = new Set(shards.flatMap((shard) => [...possibleHolders(context, shard, [])]));
   const answers = new Map<string, NodeReplicas | undefined>();
   const isStored = storesCopies(context);
   await eachBounded(observed.nodes, limits.requestsAtOnce, async (node) => {
-    if (!asked.has(node.name) && !(isStored && node.pod !== undefined)) return;
+    const mayKnow = isStored ? node.pod !== undefined : mayRun(node.pod);
+    if (!asked.has(node.name) && !mayKnow) return;
     answers.set(node.name, await fetchReplicasOf(context, node));
   });
   const plan = wantedPlacement(context).assignments;
   await eachBounded(shards, limits.requestsAtOnce, async (shard) => {
-    const names = holders.get(shard) ?? new Set();
+    const names = possibleHolders(context, shard, [...answers.values()]);
     const missing = observed.nodes.filter(
       (node) =>
         names.has(node.name) &&
         !hasReportedLeaseLost(context, answers.get(node.name), shard) &&
-        !hasNoCopy(context, node, shard),
+        (reportsCopy(answers.get(node.name), shard) || !hasNoCopy(context, node, shard)),
     );
     for (const { name } of missing) findings.unansweredNodes.add(name);
     if (missing.length > 0) return;
@@ -68,15 +69,26 @@ function hasReportedLeaseLost(
   return replica?.leaseLost ?? shard >= cluster.spec.shards;
 }
 
+/** The answer counts more than the node Lease, which can name an earlier incarnation. */
+function reportsCopy(answer: NodeReplicas | undefined, shard: number): boolean {
+  return answer?.replicas.some((one) => one.shard === shard && one.generation > 0) ?? false;
+}
+
 /** The nodes that the last known Lease names, or all nodes if this operator never saw it. */
 function possibleHolders(
   { observed, cluster, tools }: Context,
   shard: number,
+  replies: readonly (NodeReplicas | undefined)[],
 ): ReadonlySet<string> {
   const known = tools.history.lastKnownShard(cluster.metadata.uid, shard);
   if (known === undefined) return new Set(observed.nodes.map(({ name }) => name));
+  // The last Lease that the operator saw can be a restored one (rule: restored-lease-trusted).
+  const later = replies
+    .flatMap((reply) => reply?.replicas ?? [])
+    .filter((replica) => replica.shard === shard && isLaterLease(replica, known));
+  const members = [known, ...later].flatMap(({ inSync }) => inSync);
   // A member keeps its copy, and can even lead, after it has left the assignment.
-  return new Set([...known.assignment, ...known.inSync.map(({ node }) => node)]);
+  return new Set([...known.assignment, ...members.map(({ node }) => node)]);
 }
 
 /** True if the node can't hold a copy any more, or if a person has accepted the loss. */

@@ -326,9 +326,11 @@ describe('a deleted shard Lease', () => {
   });
   afterEach(() => world[Symbol.asyncDispose]());
 
+  let members: ReplicaState['inSync'];
   async function start(replicationFactor: number): Promise<void> {
     world.create({ replicationFactor });
     await world.settle();
+    members = world.tools.history.lastKnownShard(world.cluster.metadata.uid, 0)?.inSync ?? [];
   }
 
   function deleteLease(name: string): void {
@@ -356,10 +358,7 @@ describe('a deleted shard Lease', () => {
       lastSequence: 12,
       leaseLost: true,
       revision: 20,
-      inSync: ['demo-0', 'demo-1', 'demo-2'].map((other) => ({
-        node: other,
-        incarnation: incarnationOf(other),
-      })),
+      inSync: members,
       ...state,
     };
     world.answers.set(node, { ...world.answerOf(node, [replica]), ...member });
@@ -421,6 +420,7 @@ describe('a deleted shard Lease', () => {
 
   it('waits for all nodes if a new operator does not know the assignment', async () => {
     await start(2);
+    members = [...members, { node: 'demo-1', incarnation: incarnationOf('demo-1') }];
     deleteLease('demo-shard-0');
     world.restartOperator();
     answer('demo-0', { leading: true });

@@ -21,6 +21,7 @@ export async function restartLostShards(context: Context): Promise<void> {
   const losses = findLosses(observed, { history: tools.history, nowMs });
   const dueLosses: Loss[] = [];
   for (const loss of losses) {
+    if (findings.livingShards.has(loss.shard)) continue;
     findings.lostShards.add(loss.shard);
     if (findings.recoveringShards.has(loss.shard)) continue;
     const verdict = decideRestart(context, loss);

@@ -1,7 +1,8 @@
 /** The messages of conditions about shards, nodes and data. */
 import { problemText } from '@r-db/planner/find-problem.ts';
+import { leaseSelector } from '@r-db/proto/leases.ts';
 import { namesText, rangesText } from '../condition-format.ts';
-import { annotations } from '../object-names.ts';
+import { annotations, selectorText } from '../object-names.ts';
 import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
@@ -31,6 +32,15 @@ export function foreignVolumesText({ findings, cluster }: Context): string {
   return (
     `PersistentVolumeClaims ${namesText(names)} have the data of an earlier cluster. ${advice}If nobody needs it: ` +
     `kubectl -n ${cluster.metadata.namespace} delete pvc ${names.join(' ')}`
+  );
+}
+
+export function outdatedLeasesText({ findings, cluster }: Context): string {
+  const { namespace, name } = cluster.metadata;
+  return (
+    `The Leases of shards ${rangesText([...findings.outdatedShards])} were set back to an older state, so these ` +
+    `shards can't change their leaders. Don't delete a pod. Read "After a restore of etcd" in docs/runbook.md, then: ` +
+    `kubectl -n ${namespace} delete lease -l ${selectorText(leaseSelector(name, 'Shard'))}`
   );
 }
 

@@ -13,6 +13,7 @@ import {
   foreignVolumesText,
   heldText,
   nodesText,
+  outdatedLeasesText,
   progressText,
   replacementText,
   specProblemText,
@@ -68,6 +69,9 @@ function judgeReady(context: Context, summary: ShardSummary): NewCondition {
   }
   if (findings.foreignVolumes.length > 0 && isNewCluster(cluster)) {
     return newCondition('Ready', 'Blocked', foreignVolumesText(context));
+  }
+  if (findings.outdatedShards.size > 0) {
+    return newCondition('Ready', 'Blocked', outdatedLeasesText(context));
   }
   if (findings.heldShards.size > 0) {
     return newCondition('Ready', 'AwaitingDataLossAcceptance', heldText(context));
@@ -131,6 +135,7 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
   if (cluster.spec.paused) return newCondition('Progressing', 'Paused');
   if (
     resolved.problems.length > 0 ||
+    findings.outdatedShards.size > 0 ||
     [
       findings.foreign,
       findings.forbidden,

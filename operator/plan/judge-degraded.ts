@@ -9,7 +9,13 @@ import {
 import { limits } from '../limits.ts';
 import type { Failover } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
-import { faultText, foreignVolumesText, heldText, nodesText } from './condition-texts.ts';
+import {
+  faultText,
+  foreignVolumesText,
+  heldText,
+  nodesText,
+  outdatedLeasesText,
+} from './condition-texts.ts';
 import { cutOffText } from './cut-off-nodes.ts';
 import { deletedClaimsText } from './deleted-claims.ts';
 import { failingDisksText } from './failing-disks.ts';
@@ -29,6 +35,9 @@ export function judgeDegraded(
   if (findings.lostSecrets.length > 0) faults.push(['SecretLost', namesText(findings.lostSecrets)]);
   if (findings.foreignVolumes.length > 0) {
     faults.push(['ForeignVolume', foreignVolumesText(context)]);
+  }
+  if (findings.outdatedShards.size > 0) {
+    faults.push(['LeasesOutdated', outdatedLeasesText(context)]);
   }
   if (findings.heldShards.size > 0) faults.push(['DataLossHeld', heldText(context)]);
   if (findings.shardsWithoutLease.size > 0) faults.push(['LeasesLost', leasesText(context)]);
