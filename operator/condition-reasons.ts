@@ -269,7 +269,8 @@ export const reasons = {
     ForeignObject: {
       status: true,
       meaning: 'An object with a name that the cluster needs has another owner.',
-      action: 'Delete or rename that object, or create the cluster with another name.',
+      action:
+        'If pods with data need that object, follow the message. Otherwise delete or rename it, or create the cluster with another name.',
     },
     Forbidden: {
       status: true,

@@ -53,6 +53,8 @@ export interface ObservedNode {
 export interface Observed {
   readonly cluster: RDbCluster;
   readonly statefulSet: KubernetesObject | undefined;
+  /** An operator has created the StatefulSet of this name, but no cluster owns it any more. */
+  readonly hasOrphanedSet: boolean;
   readonly configMap: KubernetesObject | undefined;
   /** The Services for clients outside of Kubernetes, by name. */
   readonly externalServices: ReadonlyMap<string, KubernetesObject>;
@@ -92,6 +94,10 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   return {
     cluster,
     statefulSet: ownSet,
+    hasOrphanedSet:
+      statefulSet !== undefined &&
+      controllerOf(statefulSet) === undefined &&
+      annotationOf(statefulSet, annotations.templateHash) !== undefined,
     configMap: ownConfigMap,
     externalServices: new Map(
       services

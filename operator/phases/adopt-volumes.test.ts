@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
@@ -68,6 +69,36 @@ describe('the volumes of a deleted cluster', () => {
       expectContinued(generations);
       expect(seed()).to.equal(first);
     }
+  });
+
+  it('are adopted only after the orphans of that cluster are gone', async () => {
+    await start();
+    const [first, { uid }] = [seed(), world.cluster.metadata];
+    const { objects } = world.api;
+    objects.delete(RDbCluster, world.cluster as never, {}, 'Orphan');
+    world.create(spec);
+    annotate(uid);
+    await world.reconcile();
+    expect(advice()).to.contain('--cascade=orphan').and.not.contain('delete or rename');
+    objects.delete(Secret, world.get(Secret, 'demo-peers') as never);
+    await world.reconcile();
+    expect(advice()).to.contain('--cascade=orphan');
+
+    const page = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
+    const kinds = /kubectl delete (statefulset,\S+)/.exec(page)?.[1]?.split(',') ?? [];
+    for (const resource of Object.values(resourceTypes)) {
+      if (!kinds.includes(resource.kind.toLowerCase())) continue;
+      for (const object of world.list(resource)) {
+        const { labels = {} } = object.metadata;
+        if (labels['app.kubernetes.io/component'] === 'volumes') continue;
+        if (labels['rdb.dev/cluster'] === 'demo') objects.delete(resource, object as never);
+      }
+    }
+    await recreate();
+    annotate(uid);
+    await world.settle();
+    expectContinued(2);
+    expect(seed()).to.equal(first);
   });
 
   it('keep their data if the operator ends in the middle', async () => {

@@ -112,6 +112,18 @@ describe('the Secret of a cluster', () => {
     expect(world.find(resourceTypes.StatefulSet, 'demo')).to.equal(undefined);
   });
 
+  it('must not be deleted if it has lost its owner while nodes run', async () => {
+    await world.settle();
+    world.edit(resourceTypes.Secret, 'demo-peers', (object) => ({
+      ...object,
+      metadata: { ...object.metadata, ownerReferences: [] },
+    }));
+    await world.reconcile();
+    expect(world.condition('Degraded')?.message)
+      .to.contain("Don't delete it")
+      .and.not.contain('delete or rename');
+  });
+
   it('is never listed or watched, because the operator lacks the permission', async () => {
     await world.settle();
     const verbs = world.api.requests

@@ -11,7 +11,9 @@ import { containsJson } from '../canonical-json.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded, type View } from '../object-api.ts';
+import { objectNames } from '../object-names.ts';
 import { isOwn } from '../observe-cluster.ts';
+import { isNewCluster } from '../plan/current-assignments.ts';
 import { planEvictions } from '../plan/evictions.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { planUsers } from '../plan/plan-users.ts';
@@ -41,6 +43,10 @@ import { countPods, deleteNodeLeases } from './release-nodes.ts';
 
 export async function provisionObjects(context: Context, view: View): Promise<void> {
   const { cluster, findings, observed, resolved } = context;
+  if (observed.hasOrphanedSet && isNewCluster(cluster)) {
+    findings.foreign.push(`StatefulSet ${objectNames(cluster.metadata.name).statefulSet}`);
+    return;
+  }
   if (await adoptVolumes(context)) return;
   await ensureCertificates(context, view);
   await checkCertificates(context);

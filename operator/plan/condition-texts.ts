@@ -2,28 +2,41 @@
 import { problemText } from '@r-db/planner/find-problem.ts';
 import { leaseSelector } from '@r-db/proto/leases.ts';
 import { namesText, rangesText } from '../condition-format.ts';
-import { annotations, selectorText } from '../object-names.ts';
+import { annotations, objectNames, selectorText } from '../object-names.ts';
 import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
-import { isReady, type NodeFault } from './pod-health.ts';
+import { isReady, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
 import type { ShardSummary } from './shard-summary.ts';
 
 export function specProblemText({ resolved, findings }: Context): string {
   return [...resolved.problems, ...findings.rejected].join('; ');
 }
 
-export function faultText({ findings }: Context): string {
-  const { foreign, forbidden } = findings;
+export function faultText(context: Context): string {
+  const { foreign, forbidden } = context.findings;
   const texts: string[] = [];
-  if (foreign.length > 0) {
-    texts.push(
-      `${namesText(foreign)} has another owner, so the operator does not change it: delete or rename it, or ` +
-        'create the cluster with another name',
-    );
-  }
+  if (foreign.length > 0) texts.push(foreignText(context));
   if (forbidden.length > 0) texts.push(namesText(forbidden));
   return texts.join('. ');
+}
+
+/** Never advises the deletion of an object that running nodes need. */
+function foreignText({ findings: { foreign }, observed, cluster }: Context): string {
+  const { peerSecret } = objectNames(cluster.metadata.name);
+  const isSecretUsed =
+    foreign.includes(`Secret ${peerSecret}`) &&
+    observed.nodes.some(({ pod }) => mayRun(pod) && mountsSecret(pod, peerSecret));
+  if (observed.hasOrphanedSet || isSecretUsed) {
+    return (
+      `${namesText(foreign)} does not belong to this cluster, as after a deletion with --cascade=orphan. ` +
+      `Don't delete it yet, because pods with data can need it. Follow "Objects without an owner" in docs/operations.md`
+    );
+  }
+  return (
+    `${namesText(foreign)} has another owner, so the operator does not change it: delete or rename it, or ` +
+    'create the cluster with another name'
+  );
 }
 
 export function foreignVolumesText({ findings, cluster }: Context): string {
