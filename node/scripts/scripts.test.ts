@@ -163,7 +163,10 @@ describe('scripts', () => {
   });
 
   it('can start a thousand jobs of a queue, as BullMQ does', () => {
-    const harness = makeScripted();
+    const harness = makeScripted({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+    // The stream keeps the results of earlier jobs, and each new entry copies its root.
+    const completed = frame('XADD', '{t}events', '*', 'returnvalue', 'x'.repeat(5_000));
+    for (let count = 0; count < 10_000; count++) runBytes(harness, completed);
     const ids = Array.from({ length: 1000 }, (_, index) => String(index + 1));
     const jobs = ids.flatMap((id) => [
       frame('HSET', `{t}${id}`, 'name', 'delayed', 'data', '{}', 'delay', '50'),
