@@ -7,12 +7,13 @@ import { after, afterEach, before, describe, it } from 'mocha';
 import { cut, heal } from '../cluster/faults.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { respConnect } from '../history/resp-store.ts';
-import { demoObject, makeCluster, nodeHost, nodePods } from '../support/demo.ts';
+import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
 import { Filler } from '../support/filler.ts';
 import {
   apply,
   type Condition,
   deleteNamespace,
+  getItems,
   getJson,
   kubectl,
   makeNamespace,
@@ -124,6 +125,31 @@ describe('administrators', function administrators() {
     });
     await ready('typo');
     expect(await rdb('typo-1', 'get', 'kept')).to.include({ code: 0, stdout: 'yes\n' });
+  });
+
+  it('repair old Leases as after a restore of etcd, and lose nothing', async () => {
+    await makeCluster(namespace, 'old', small);
+    const selector = 'rdb.dev/cluster=old';
+    const saved = await getItems('lease', '-l', selector, ...inNamespace);
+    await kubectl('delete', 'pod', 'old-1', ...inNamespace);
+    await wait('create', againMs / 1000, ...inNamespace, 'pod/old-1');
+    await wait('condition=Ready', againMs / 1000, ...inNamespace, 'pod/old-1');
+    await waitUntilStable({ namespace, name: 'old' }, 120);
+    const keys = ['a', 'b', 'c', 'd'];
+    for (const key of keys) expect((await rdb('old-0', 'set', key, 'new')).code).to.equal(0);
+    for (const { metadata, spec } of saved) {
+      const edits = JSON.stringify([
+        { op: 'replace', path: '/metadata/annotations', value: metadata.annotations },
+        { op: 'replace', path: '/spec', value: spec },
+      ]);
+      await kubectl('patch', 'lease', metadata.name, ...inNamespace, '--type=json', '-p', edits);
+    }
+    await waitForReason('old', 'Degraded', 'LeasesOutdated');
+    await kubectl('delete', 'lease', '-l', `${selector},rdb.dev/kind=Shard`, ...inNamespace);
+    await waitUntilStable({ namespace, name: 'old' }, 120);
+    for (const key of keys) {
+      expect(await rdb('old-1', 'get', key)).to.include({ code: 0, stdout: 'new\n' });
+    }
   });
 
   it('get all shards of a new cluster although one pod finds no host', async () => {
