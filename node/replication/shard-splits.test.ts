@@ -117,6 +117,34 @@ describe('a split whose commit nobody has announced', () => {
   });
 });
 
+describe('a copy that began while the Lease of a new shard was missing', () => {
+  /** Returns whether the new shard still waits for its slots. It was split off in epoch 2. */
+  function isWaitingAfter(entries: string): boolean {
+    const parent = new Runner(0);
+    const child = new Runner(1);
+    parent.input({ kind: 'observed', lease: { ...leaseOfParent, epoch: epoch(3) } });
+    const message = messageOf(`e3 g1 entries after 0.0 ${entries}`.split(' '));
+    const received = { kind: 'message', from: incarnation('demo-0/a'), message } as const;
+    parent.input(received);
+    parent.input({ kind: 'data-created' });
+    parent.input(received);
+    const splits = connect(parent, child);
+    const ofChild = { uid: 'u2', epoch: epoch(2), firstSlot: 8_192, splitEpoch: epoch(2) };
+    child.input({ kind: 'observed', lease: { ...leaseOfParent, ...ofChild } });
+    splits.update();
+    return splits.isWaiting;
+  }
+
+  it('gives up the slots if its log has passed the epoch of the split', () => {
+    expect(isWaitingAfter('3.1=x committed 1')).to.equal(false);
+  });
+
+  it('keeps them while it can still get the split, or the engine has yet to apply it', () => {
+    expect(isWaitingAfter('2.1=x committed 1')).to.equal(true);
+    expect(isWaitingAfter('2.1=split:1@8192,3.2=x committed 2')).to.equal(true);
+  });
+});
+
 describe('a lost shard that this node begins again', () => {
   it('does not begin with all its slots if a split was planned in the same turn', () => {
     const before = incarnation('demo-1/a');

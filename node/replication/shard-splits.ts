@@ -170,11 +170,23 @@ export class ShardSplits {
         owner = this.#ownerOf(firstSlot);
       }
     }
-    if (owner === undefined || (owner.core.hasData && owner.shard < runner.shard)) return true;
+    if (owner === undefined) return true;
+    const mayHaveKeys = owner.core.hasData && owner.shard < runner.shard;
+    if (mayHaveKeys && !this.#hasMissedSplit(owner, lease)) return true;
     const split = { child: runner.shard, generation, firstSlot, at: start };
     if (!this.#moveWithoutData(owner, runner, split)) return false;
     owner.input({ kind: 'slots-given', split });
     return true;
+  }
+
+  /**
+   * True if a copy will never apply the split, because its log has passed that epoch without it. This happens if
+   * a later generation began on this node while the Lease of the new shard was missing.
+   */
+  #hasMissedSplit({ core }: ShardRunner, { splitEpoch }: ShardLease): boolean {
+    if (splitEpoch === undefined || core.holding.generation === undefined) return false;
+    if (core.positions.applied.epoch <= splitEpoch) return false;
+    return !this.#waiting.values().some(({ shard }) => core.hasSplit(shard));
   }
 
   #moveWithoutData(from: ShardRunner, to: ShardRunner, split: AppliedSplit): boolean {

@@ -40,7 +40,10 @@ export async function recreateLeases(context: Context): Promise<void> {
     answers.set(node.name, await fetchReplicasOf(context, node));
   });
   const plan = wantedPlacement(context).assignments;
-  await eachBounded(shards, limits.requestsAtOnce, async (shard) => {
+  // A new node must know all later shards before it creates a copy (rule: range-from-old-leases).
+  const hasSplits = observed.splits.length > 0;
+  if (hasSplits) shards.sort((a, b) => b - a);
+  await eachBounded(shards, hasSplits ? 1 : limits.requestsAtOnce, async (shard) => {
     const names = possibleHolders(context, shard, [...answers.values()]);
     const missing = observed.nodes.filter(
       (node) =>

@@ -118,6 +118,23 @@ describe('splits of shards', () => {
     expect(world.cluster.status?.shards).to.include({ total: 6, led: 6 });
   });
 
+  it('get their deleted Leases back before the shards from which they came', async () => {
+    world.create({ shards: 2, replicationFactor: 1 });
+    await world.settle(60);
+    const replicas = [0, 2].map((shard) => ({ ...unknown, shard }));
+    for (const node of ['demo-0', 'demo-1', 'demo-2']) {
+      world.answers.set(node, world.answerOf(node, replicas));
+    }
+    deleteLease('demo-shard-0');
+    deleteLease(newLease);
+    await world.settle();
+    const events = world
+      .list(resourceTypes.Event)
+      .toSorted((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
+    const created = JSON.stringify(events).match(/demo-shard-\d(?= was deleted)/g);
+    expect(created).to.deep.equal([newLease, 'demo-shard-0']);
+  });
+
   for (const isPrepared of [true, false]) {
     it(`end if the parent is lost ${isPrepared ? 'after' : 'before'} the preparation`, async () => {
       world.create({ shards: 2, replicationFactor: 1 });
