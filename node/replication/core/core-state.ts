@@ -403,6 +403,8 @@ export interface State {
   freeSince: { readonly generation: Generation; readonly sinceMs: number } | undefined;
   /** Incarnations that asked to be removed from the in-sync set. True: they return when their disk works. */
   readonly leaving: Map<Incarnation, boolean>;
+  /** Those of them that had left when the shutdown began, and whose nodes this replica waits for. */
+  restarting: readonly Incarnation[];
   /** The number of snapshots that were begun. It numbers the next one. */
   snapshots: number;
   isShuttingDown: boolean;

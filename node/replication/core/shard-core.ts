@@ -212,6 +212,7 @@ export class ShardCore {
       epochSinceMs: undefined,
       freeSince: undefined,
       leaving: new Map(),
+      restarting: [],
       snapshots: 0,
       isShuttingDown: false,
       atShutdown: undefined,

@@ -23,11 +23,12 @@ import { nextGeneration } from './identity.ts';
 import type { Input } from './inputs-and-effects.ts';
 import { stepDown } from './leadership-changes.ts';
 import { limits } from './limits.ts';
-import { isReplicaExpected, mayHaveJoinedSet, mustStay } from './staying.ts';
+import { findRestarting, isReplicaExpected, mayHaveJoinedSet, mustStay } from './staying.ts';
 
 export function beginShutdown(state: State): void {
   if (state.isShuttingDown) return;
   state.isShuttingDown = true;
+  state.restarting = findRestarting(state);
   // Earlier failures must not delay the release. It has its own number of attempts.
   state.forbiddenAnswers = 0;
   state.missingLeases = 0;

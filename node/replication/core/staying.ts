@@ -4,9 +4,10 @@
  */
 
 import type { State } from './core-state.ts';
-import { nodeOf } from './identity.ts';
+import { type Incarnation, nodeOf } from './identity.ts';
 import { limits } from './limits.ts';
 import { hasProcessEnded } from './membership.ts';
+import { isConnected } from './replicate.ts';
 import { isSuccessorAwaited } from './successor.ts';
 
 /**
@@ -21,8 +22,19 @@ export function isReplicaExpected(state: State): boolean {
   return (tracker.lastKnown?.assignment ?? []).some((node) => {
     if (node === nodeOf(options.self)) return false;
     const one = peers.get(node)?.incarnation;
-    return one === undefined || leaving.get(one) !== false;
+    if (one === undefined || leaving.get(one) !== false) return true;
+    // The nodes of a deleted cluster don't restart.
+    return tracker.lost === undefined && state.restarting.includes(one);
   });
+}
+
+/**
+ * Called when the shutdown begins. Nodes that have left already don't shut down together with this
+ * one, so they probably restart. A copy on a volume needn't wait for them, and would delay a hibernation.
+ */
+export function findRestarting(state: State): Incarnation[] {
+  if (state.options.hasVolume === true) return [];
+  return [...state.leaving.keys()].filter((one) => !isConnected(state, one));
 }
 
 /**
