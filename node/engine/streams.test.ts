@@ -164,6 +164,18 @@ describe('streams', () => {
     });
   }
 
+  it('stay below 4 GiB, because the longest entries share no segment with long ones', () => {
+    const harness = makeHarness();
+    const { streamExactSegmentsMax, streamSegmentBytesMax } = engineLimits;
+    const first = new Array<number>(streamExactSegmentsMax).fill(streamSegmentBytesMax);
+    for (const bytes of [...first, 250_000, 900_000]) {
+      run(harness, ['XADD', 's', '*', 'f', 'x'.repeat(bytes)]);
+    }
+    const [, segments] =
+      /radix-tree-keys\r\n:(\d+)/.exec(run(harness, ['XINFO', 'STREAM', 's'])) ?? [];
+    expect(Number(segments)).to.equal(streamExactSegmentsMax + 2);
+  });
+
   it('have limits, whose errors name the way out', () => {
     const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
     const { collectionBytesMax, streamSegmentsMax, streamSegmentBytesMax } = engineLimits;

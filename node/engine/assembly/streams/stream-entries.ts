@@ -63,8 +63,10 @@ export const SEGMENT_BYTES: u32 = 24;
 export function opensSegment(segments: u32, last: Segment, lastBytes: u32, added: u32): bool {
   if (last.entries >= STREAM_SEGMENT_ENTRIES_MAX) return true;
   if (segments <= STREAM_EXACT_SEGMENTS_MAX) return lastBytes + added > STREAM_SEGMENT_BYTES_MAX;
-  if (last.entries < STREAM_SEGMENT_ENTRIES_MIN) return lastBytes >= STREAM_ENTRY_OFFSET_BYTES_MAX;
-  return lastBytes >= STREAM_SEGMENT_BYTES_MAX;
+  if (lastBytes < STREAM_SEGMENT_BYTES_MAX) return false;
+  if (last.entries >= STREAM_SEGMENT_ENTRIES_MIN || lastBytes >= STREAM_ENTRY_OFFSET_BYTES_MAX) return true;
+  // A stream must stay below 4 GiB. Its stored length wraps there, and sizes the buffer of DUMP.
+  return lastBytes + added > 2 * STREAM_ENTRY_OFFSET_BYTES_MAX;
 }
 export const ROOT_PAGE: u32 = 0;
 export const FIRST_SEGMENT_PAGE: u32 = 1;
