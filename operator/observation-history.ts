@@ -3,6 +3,7 @@
  * ended, and since when a pod is missing. They only make the operator faster or more certain. After
  * a restart it knows less and waits longer, but makes the same decisions.
  */
+import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import { type Member, memberText } from '@r-db/proto/leases.ts';
 import { setBounded } from './bounded-map.ts';
 import type { Pod } from './kubernetes-objects.ts';
@@ -19,13 +20,6 @@ export interface KnownShard {
   readonly assignment: readonly string[];
   readonly inSync: readonly Member[];
   readonly splitEpoch?: number | undefined;
-}
-
-type LeasePosition = Pick<KnownShard, 'epoch' | 'revision'>;
-
-/** The epoch counts first, because the revisions of a recreated Lease begin again. */
-export function isLaterLease(left: LeasePosition, right: LeasePosition): boolean {
-  return (left.epoch - right.epoch || left.revision - right.revision) > 0;
 }
 
 export class ObservationHistory {

@@ -11,6 +11,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { LeaseEvent, LeaseStore, LeaseWatch } from '@r-db/leases/lease-store.ts';
+import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import {
   leaseSelector,
   parseShardLease,
@@ -306,7 +307,7 @@ export class Agent implements AsyncDisposable {
     if (kind === 'deleted') return;
     const { content } = parsed;
     const known = this.#leases.get(shard);
-    if (known !== undefined && !isNewer(content, known)) return;
+    if (known !== undefined && !isLaterLease(content, known)) return;
     this.#leases.set(shard, content);
     for (const member of content.inSync) this.#nodes.lookUpMember(member);
     this.#scheduleTopology();
@@ -372,13 +373,4 @@ export class Agent implements AsyncDisposable {
 
 function sendOrder({ orders }: Thread, message: Order): void {
   orders.postMessage(message);
-}
-
-/**
- * Compares epochs first, because a Lease that was created again starts with a low revision but a
- * higher epoch.
- */
-function isNewer(content: ShardLeaseContent, known: ShardLeaseContent): boolean {
-  if (content.epoch !== known.epoch) return content.epoch > known.epoch;
-  return content.revision > known.revision;
 }

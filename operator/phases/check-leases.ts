@@ -2,11 +2,12 @@
  * Compares the Leases with the knowledge of the nodes, because somebody can restore an old state of
  * the API server (rule: restored-lease-trusted). This phase writes nothing.
  */
+import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import { parseShardLease, sameMember, shardOfLeaseName } from '@r-db/proto/leases.ts';
 import type { NodeReplicas } from '@r-db/proto/node-replicas.ts';
 import { limits } from '../limits.ts';
 import { eachBounded } from '../object-api.ts';
-import { isLaterLease, type KnownShard } from '../observation-history.ts';
+import type { KnownShard } from '../observation-history.ts';
 import { findLosses } from '../plan/lost-shards.ts';
 import { isReady, mayRun } from '../plan/pod-health.ts';
 import { fetchReplicasOf } from '../query-node.ts';

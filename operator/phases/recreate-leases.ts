@@ -3,13 +3,14 @@
  * hold the shard must report its replica, or be gone. Meanwhile the nodes continue to serve.
  * plan/plan-recreated-lease.ts decides the content.
  */
+
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
+import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import type { ShardLeaseContent } from '@r-db/proto/leases.ts';
 import type { NodeReplicas, ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
-import { isLaterLease } from '../observation-history.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
