@@ -122,12 +122,15 @@ export const engineLimits = {
   streamSegmentEntriesMax: 100,
   streamSegmentBytesMax: 4096,
   /**
-   * In a long stream, a segment has room for this many entries if they begin below the offset. BullMQ keeps 10,000
+   * In a long stream, so many long entries share a segment, within the next two limits. BullMQ keeps 10,000
    * entries, and adds up to 1,000 in one script. Fewer: their copies of the list of segments exceed the limit of a script.
    * More: each new entry copies more of the earlier ones.
    */
   streamSegmentEntriesMin: 16,
+  /** No entry begins later in its segment. The number of the segment and this offset must fit into 32 bits together. */
   streamEntryOffsetBytesMax: 262_144,
+  /** A segment with several long entries. All segments must stay below 4 GiB, because DUMP sizes its buffer by a 32-bit sum. */
+  streamSharedSegmentBytesMax: 524_288,
   /**
    * Segments that end where Redis ends its nodes, so that `MAXLEN ~` trims short streams alike. They can be half empty.
    * More: a stream is full earlier.

@@ -19,6 +19,7 @@ import {
   STREAM_SEGMENT_BYTES_MAX,
   STREAM_SEGMENT_ENTRIES_MAX,
   STREAM_SEGMENT_ENTRIES_MIN,
+  STREAM_SHARED_SEGMENT_BYTES_MAX,
 } from '../generated/constants';
 import { otherScratch, Thread } from '../arena-layout';
 import { Target } from '../collections/collection-access';
@@ -65,8 +66,7 @@ export function opensSegment(segments: u32, last: Segment, lastBytes: u32, added
   if (segments <= STREAM_EXACT_SEGMENTS_MAX) return lastBytes + added > STREAM_SEGMENT_BYTES_MAX;
   if (lastBytes < STREAM_SEGMENT_BYTES_MAX) return false;
   if (last.entries >= STREAM_SEGMENT_ENTRIES_MIN || lastBytes >= STREAM_ENTRY_OFFSET_BYTES_MAX) return true;
-  // A stream must stay below 4 GiB. Its stored length wraps there, and sizes the buffer of DUMP.
-  return lastBytes + added > 2 * STREAM_ENTRY_OFFSET_BYTES_MAX;
+  return lastBytes + added > STREAM_SHARED_SEGMENT_BYTES_MAX;
 }
 export const ROOT_PAGE: u32 = 0;
 export const FIRST_SEGMENT_PAGE: u32 = 1;
