@@ -22,7 +22,7 @@ import {
 import { selectPageOf, storeGained } from './hash-pages';
 import { encodeArgument, freeItems } from './item-table';
 import { FIELD_EXPIRY_BYTES, findElement, itemEnd } from './page';
-import { collectionAt } from './page-records';
+import { collectionAt, storedPageExpiry } from './page-records';
 
 /** What happened to a field. These are replies of HEXPIRE and HPERSIST. */
 export const NO_FIELD: i32 = -2;
@@ -43,11 +43,16 @@ function fieldToChange(thread: Thread, target: Target, field: usize): usize {
   return element == 0 || isGone(thread, itemEnd(element)) ? 0 : element;
 }
 
-/** Stores the page that a change of one field has built. */
-function storeChange(thread: Thread, target: Target, gained: i32): bool {
+/** Stores the page that a change of one field has built. `expiryMs`: the new expiry of this field; -1: none. */
+function storeChange(thread: Thread, target: Target, gained: i32, expiryMs: i64): bool {
   if (target.collection != 0) {
-    if (target.hasExpiry != 0) collectionAt(target.collection).isExpiring = 1;
-    return storeGained(target, gained);
+    const state = collectionAt(target.collection);
+    if (target.hasExpiry != 0) state.isExpiring = 1;
+    // This shortens the search for the earliest expiry. Without a sign, -1 is the latest time.
+    state.expiryFloorMs = <i64>min(<u64>storedPageExpiry(target.collection, target.number), <u64>expiryMs);
+    const isStored = storeGained(target, gained);
+    state.expiryFloorMs = 0;
+    return isStored;
   }
   if (!storePage(thread, target)) return false;
   reopenTarget(thread, target);
@@ -56,7 +61,7 @@ function storeChange(thread: Thread, target: Target, gained: i32): bool {
 
 function removeField(thread: Thread, target: Target, element: usize): i32 {
   const isStored =
-    replaceRange(thread, target, element, itemEnd(itemEnd(element)), 0) != 0 && storeChange(thread, target, -1);
+    replaceRange(thread, target, element, itemEnd(itemEnd(element)), 0) != 0 && storeChange(thread, target, -1, -1);
   return isStored ? DELETED : FAILED;
 }
 
@@ -80,7 +85,7 @@ export function changeFieldExpiry(thread: Thread, target: Target, options: Field
   const before = expiryOfValue(value);
   if (options.expiry == REMOVES_EXPIRY) {
     if (before < 0) return NO_EXPIRY;
-    const isStored = replaceRange(thread, target, value, plainValue(value), 0) != 0 && storeChange(thread, target, 0);
+    const isStored = replaceRange(thread, target, value, plainValue(value), 0) != 0 && storeChange(thread, target, 0, -1);
     return isStored ? CHANGED : FAILED;
   }
   if (!meetsConditions(options, before)) return NOT_MET;
@@ -89,7 +94,7 @@ export function changeFieldExpiry(thread: Thread, target: Target, options: Field
   if (to == 0) return FAILED;
   writeFieldExpiry(to, options.expiryMs);
   target.hasExpiry = 1;
-  return storeChange(thread, target, 0) ? CHANGED : FAILED;
+  return storeChange(thread, target, 0, options.expiryMs) ? CHANGED : FAILED;
 }
 
 /** Stores the head of a large hash if the log of its shard had `entries` entries before the changes. */

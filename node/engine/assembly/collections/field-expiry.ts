@@ -49,12 +49,13 @@ export function isGone(thread: Thread, value: usize): bool {
   return load<u8>(value) == TAG_EXPIRING && expiryOfValue(value) <= thread.nowMs;
 }
 
-/** Returns the earliest expiry of the fields in a page; -1: none expires. */
-export function earliestExpiry(from: usize, end: usize): i64 {
+/** Returns the earliest expiry of the fields in a page; -1: none expires. No field expires before `floorMs`. */
+export function earliestExpiry(from: usize, end: usize, floorMs: i64 = 0): i64 {
   let earliest: i64 = -1;
   for (let at = from; at < end; ) {
     const value = itemEnd(at);
     const expiryMs = expiryOfValue(value);
+    if (expiryMs == floorMs) return expiryMs;
     if (expiryMs >= 0 && (earliest < 0 || expiryMs < earliest)) earliest = expiryMs;
     at = itemEnd(value);
   }

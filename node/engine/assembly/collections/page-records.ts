@@ -25,6 +25,7 @@ import { earliestExpiry } from './field-expiry';
 import {
   blobOf,
   dropBlob,
+  expiryOrNone,
   FORM_POINTER,
   formOf,
   freeRecord,
@@ -87,6 +88,8 @@ export class Collection {
   isTree: u32;
   /** 1: a hash whose fields can expire. Its pages then have the earliest expiry of their fields (field-expiry.ts). */
   isExpiring: u32;
+  /** No field of the page that is being stored expires before this time. 0: unknown. */
+  expiryFloorMs: i64;
 }
 /** This bit of a collection's number belongs to the member pages of a sorted set (large-sorted-set.ts). */
 export const MEMBER_PAGES: u64 = 1 << 63;
@@ -180,7 +183,13 @@ function findPage(state: Collection, page: u32): usize {
 // @ts-ignore: decorator
 @inline
 function expiryOfPage(collection: usize, from: usize, length: u32): i64 {
-  return collectionAt(collection).isExpiring == 0 ? -1 : earliestExpiry(from, from + length);
+  const state = collectionAt(collection);
+  return state.isExpiring == 0 ? -1 : earliestExpiry(from, from + length, state.expiryFloorMs);
+}
+
+/** Returns the earliest expiry of the fields in a stored page; -1: none. The page must exist. */
+export function storedPageExpiry(collection: usize, page: u32): i64 {
+  return expiryOrNone(findPage(collectionAt(collection), page));
 }
 
 /** Whether a page contains fields that have expired. */
