@@ -18,7 +18,7 @@ import {
 import type { View } from './object-api.ts';
 import { annotations, nodeName, objectNames, ordinalOf } from './object-names.ts';
 import { parsedNodeLease, parsedShardLease } from './parsed-leases.ts';
-import { readKnownSplits, type ShardSplit } from './plan/known-splits.ts';
+import { findLastSlots, readKnownSplits, type ShardSplit } from './plan/known-splits.ts';
 import type { RDbCluster } from './rdbcluster.ts';
 import { isExternalService } from './specs/services.ts';
 import { wantedNodes } from './wanted-nodes.ts';
@@ -130,6 +130,12 @@ function withLeases(
     splits.push({ firstSlot: planned.firstSlot, parent: planned.parent });
   }
   return splits;
+}
+
+/** The annotation `rdb.dev/last-slot` that the Lease of each shard should have. */
+export function wantedLastSlots({ cluster, splits, shardCount }: Observed): (number | undefined)[] {
+  const { shards } = cluster.spec;
+  return findLastSlots(shards, splits.slice(0, shardCount - shards));
 }
 
 /** The nodes that the cluster should keep. */

@@ -16,6 +16,7 @@ export const annotationNames = {
   revision: 'rdb.dev/revision',
   lastFailover: 'rdb.dev/last-failover',
   firstSlot: 'rdb.dev/first-slot',
+  lastSlot: 'rdb.dev/last-slot',
   parent: 'rdb.dev/parent',
   splitEpoch: 'rdb.dev/split-epoch',
   recoverFrom: 'rdb.dev/recover-from',

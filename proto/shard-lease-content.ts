@@ -61,6 +61,8 @@ export interface ShardLeaseContent {
   readonly lastFailover: LastFailover | undefined;
   /** The first slot of a shard that was split off from another one. */
   readonly firstSlot?: number | undefined;
+  /** The last slot of a shard that has split, or was split off. Only the operator changes it. */
+  readonly lastSlot?: number | undefined;
   /** Only while the shard is planned: the shard that still has its slots. */
   readonly parent?: number | undefined;
   /** After the split: the epoch of the log entry that split this shard off. */
@@ -95,6 +97,8 @@ export function parseShardLease(lease: LeaseFields): Result<ShardLeaseContent> {
   if (!lastFailover.ok) return lastFailover;
   const firstSlot = readOptional(lease, annotationNames.firstSlot, slotCount - 1);
   if (!firstSlot.ok) return firstSlot;
+  const lastSlot = readOptional(lease, annotationNames.lastSlot, slotCount - 1);
+  if (!lastSlot.ok) return lastSlot;
   const parent = readOptional(lease, annotationNames.parent, shardsMax - 1);
   if (!parent.ok) return parent;
   const splitEpoch = readOptional(lease, annotationNames.splitEpoch, epochMax);
@@ -116,6 +120,7 @@ export function parseShardLease(lease: LeaseFields): Result<ShardLeaseContent> {
     revision: revision.content,
     lastFailover: lastFailover.content,
     ...(firstSlot.content === undefined ? {} : { firstSlot: firstSlot.content }),
+    ...(lastSlot.content === undefined ? {} : { lastSlot: lastSlot.content }),
     ...(parent.content === undefined ? {} : { parent: parent.content }),
     ...(splitEpoch.content === undefined ? {} : { splitEpoch: splitEpoch.content }),
     ...(recoverFrom.content === undefined ? {} : { recoverFrom: recoverFrom.content }),
@@ -138,6 +143,7 @@ export function formatShardLease(content: ShardLeaseContent, nowMs: number): Lea
       [annotationNames.lastFailover]:
         lastFailover === undefined ? null : JSON.stringify(lastFailover),
       [annotationNames.firstSlot]: formatOptional(content.firstSlot),
+      [annotationNames.lastSlot]: formatOptional(content.lastSlot),
       [annotationNames.parent]: formatOptional(content.parent),
       [annotationNames.splitEpoch]: formatOptional(content.splitEpoch),
       [annotationNames.recoverFrom]:

@@ -40,6 +40,7 @@ describe('Lease of a shard', () => {
         inSync: [],
         assignment: ['demo-0'],
         firstSlot: undefined,
+        lastSlot: undefined,
         parent: undefined,
         splitEpoch: undefined,
         recoverFrom: undefined,

@@ -8,6 +8,7 @@
 
 import type { LeaseEvent } from '@r-db/leases/lease-store.ts';
 import { messageOf } from '@r-db/leases/lease-store-error.ts';
+import { slotCount, slotsPerCell } from '@r-db/proto/limits.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { ControlBlockPublisher } from './control-block-publisher.ts';
 import type { CopyState, Unreadable } from './copy-reader.ts';
@@ -418,6 +419,12 @@ export class ShardRunner {
   #createData({ generation, loads, follows = false }: CreateEffect): void {
     const refuse = (error: unknown): void =>
       this.input({ kind: 'data-refused', message: messageOf(error) });
+    const { lastSlot = slotCount - 1 } = this.core.known.lastKnown ?? {};
+    // The copy would serve the slots of another shard (rule: range-from-old-leases).
+    if (this.#options.engine.cellsOf(this.shard).end * slotsPerCell > lastSlot + 1) {
+      refuse(`the copy waits for the Lease of the shard that begins at slot ${lastSlot + 1}`);
+      return;
+    }
     if (loads && this.#stored !== undefined) {
       const created = (log?: LoadedLog) =>
         this.input({ kind: 'data-created', ...(log === undefined ? { isLoaded: true } : { log }) });

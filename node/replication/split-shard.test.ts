@@ -2,7 +2,7 @@
 
 import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
 import { MemoryLeases } from '@r-db/leases/memory-leases.ts';
-import { parseShardLease } from '@r-db/proto/leases.ts';
+import { formatShardLease, parseShardLease } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { NodeAddresses } from '../runtime/topology.ts';
@@ -71,6 +71,32 @@ describe('a shard that splits', () => {
       const parsed = stored && parseShardLease(stored);
       return parsed?.ok === true && parsed.content.parent === undefined;
     });
+  }).timeout(60_000);
+
+  it('gets no new copy while the Lease of a shard that was split off is missing', async () => {
+    const [leader] = all as [EngineNode];
+    const { engine } = leader.harness;
+    await until(() => leader.host.replicas()[0]?.inSync.length === 2);
+    const createShard = engine.createShard.bind(engine);
+    const created: number[] = [];
+    engine.createShard = (shard) => {
+      if (shard === 0) created.push(engine.cellsOf(0).end);
+      createShard(shard);
+    };
+    const store = leases.client('operator');
+    const stored = leases.objects.get('demo-shard-0');
+    if (stored === undefined) throw new Error('no Lease');
+    const reset = { ...newContent(nodes), epoch: 3, generation: 2, revision: 99, lastSlot: 8_191 };
+    await store.update(stored, formatShardLease(reset, 0));
+    await until(() => created.length > 0 || leader.eventKinds.has('data-refused'));
+    const child = { ...newContent(nodes), firstSlot: 8_192, splitEpoch: 2 };
+    storeShardLease(leases, { ...identity, shard: 1, content: child });
+    await until(() => created.length > 0);
+    expect(created).to.deep.equal([512]);
+    await until(() => leader.host.replicas().every(({ inSync }) => inSync.length === 2));
+    expect(await leader.run('SET', 'foo', '1')).to.equal('+OK\r\n');
+    expect(engine.shardStatistics(1).keys).to.equal(1);
+    expect(leases.objects.get('demo-shard-0')?.annotations['rdb.dev/last-slot']).to.equal('8191');
   }).timeout(60_000);
 
   it('redirects clients of a follower that has not seen the prepared Lease', async () => {

@@ -11,7 +11,7 @@ import type { NodeReplicas, ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
-import type { ObservedNode } from '../observe-cluster.ts';
+import { type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
   type Holder,
@@ -153,6 +153,7 @@ async function recreateLease(
     generation,
     leader,
     inSync,
+    lastSlot: wantedLastSlots(observed)[shard],
     ...(split && { firstSlot: split.firstSlot, splitEpoch }),
     ...(state === 'Parent' && { parent: split?.parent }),
   };

@@ -36,6 +36,8 @@ describe('splits of shards', () => {
     expect(world.eventReasons().filter((reason) => reason === 'SplittingShard')).to.have.length(4);
     const firstSlots = shardLeases().map((name) => annotationsOf(name)['rdb.dev/first-slot']);
     expect(firstSlots).to.deep.equal([undefined, undefined, '4096', '12288', '2048', '10240']);
+    const lastSlots = shardLeases().map((name) => annotationsOf(name)['rdb.dev/last-slot']);
+    expect(lastSlots).to.deep.equal(['2047', '10239', '8191', '16383', '4095', '12287']);
     const leaders = shardLeases().map((name) =>
       String(world.get(resourceTypes.Lease, name).spec?.['holderIdentity']).slice(0, 6),
     );
@@ -66,6 +68,7 @@ describe('splits of shards', () => {
       'rdb.dev/first-slot': '4096',
       'rdb.dev/parent': '0',
     });
+    expect(annotationsOf('demo-shard-0')).not.to.have.property('rdb.dev/last-slot');
     expect(world.reasonOf('Progressing')).to.equal('SplittingShard');
     expect(world.reasonOf('Available')).to.equal('ShardsLed');
     expect(world.cluster.status?.shards).to.include({ total: 2 });
@@ -90,6 +93,7 @@ describe('splits of shards', () => {
       'rdb.dev/first-slot': '4096',
       'rdb.dev/parent': '0',
     });
+    expect(annotationsOf('demo-shard-0')).not.to.have.property('rdb.dev/last-slot');
     expect(world.reasonOf('Available')).to.equal('ShardsLed');
   });
 
@@ -109,7 +113,9 @@ describe('splits of shards', () => {
     await world.settle();
     expect(annotationsOf(newLease)).to.include({
       'rdb.dev/first-slot': '4096',
+      'rdb.dev/last-slot': '8191',
       'rdb.dev/split-epoch': '1',
+      'rdb.dev/revision': '1',
     });
     expect(annotationsOf(newLease)).not.to.have.property('rdb.dev/parent');
     expect(world.get(resourceTypes.Lease, newLease).spec?.['holderIdentity']).to.equal(

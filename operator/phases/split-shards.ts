@@ -4,12 +4,13 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
+import { formatShardLease } from '@r-db/proto/leases.ts';
 import { slotRangesOfLeases } from '@r-db/proto/slot-ranges.ts';
 import { recordRefusal, tryWrite } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
-import { type ShardLease, stayingNodes } from '../observe-cluster.ts';
+import { type ShardLease, stayingNodes, wantedLastSlots } from '../observe-cluster.ts';
 import { formatKnownSplits, readKnownSplits } from '../plan/known-splits.ts';
 import { planSplit, type SplitPlan, type SplittableShard } from '../plan/plan-split.ts';
 import { isReady } from '../plan/pod-health.ts';
@@ -20,6 +21,7 @@ import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
 export async function splitShards(context: Context): Promise<void> {
   const { observed, findings, cluster, tools } = context;
   await saveKnownSplits(context);
+  await saveLastSlots(context);
   // The volumes of the nodes can't store a split.
   if (context.resolved.persistence !== undefined) return;
   // The nodes change the Lease when the shard has split. That causes the next reconcile.
@@ -121,4 +123,16 @@ async function saveKnownSplits(context: Context): Promise<void> {
     },
   };
   await tryWrite(context, changed, () => tools.api.replace(resourceTypes.ConfigMap, changed));
+}
+
+/** With these, a node notices that the Lease of the next shard is missing (rule: range-from-old-leases). */
+async function saveLastSlots({ observed, tools, cluster, findings }: Context): Promise<void> {
+  const lastSlots = wantedLastSlots(observed);
+  const store = tools.leases(cluster.metadata.namespace);
+  for (const [shard, { lease, content }] of observed.shards) {
+    if (content === undefined || content.lastSlot === lastSlots[shard]) continue;
+    const next = { ...content, lastSlot: lastSlots[shard], revision: content.revision + 1 };
+    const outcome = await store.update(lease, formatShardLease(next, tools.nowMs()));
+    if (outcome.kind !== 'won') requestRecheck(findings, limits.failoverSettledMs);
+  }
 }

@@ -2,6 +2,8 @@
  * The splits of a cluster, stored in an annotation of the ConfigMap. With it, the operator knows which
  * Leases must exist, and can create a deleted one again.
  */
+import { slotRangesOfLeases } from '@r-db/proto/slot-ranges.ts';
+import { shardToSlots } from '@r-db/proto/slots.ts';
 import { annotationOf, type KubernetesObject } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 
@@ -27,4 +29,24 @@ export function readKnownSplits(configMap: KubernetesObject | undefined): ShardS
     splits.push({ firstSlot: Number(firstSlot), parent: parent ? Number(parent) : undefined });
   }
   return splits;
+}
+
+/**
+ * Returns the last slot by shard. It is undefined for a shard that still has the slots with which the
+ * cluster began. `splits`: without a planned one.
+ */
+export function findLastSlots(
+  initialShards: number,
+  splits: readonly ShardSplit[],
+): (number | undefined)[] {
+  if (splits.length === 0) return [];
+  const starts = splits.map(
+    ({ firstSlot }, index) => [initialShards + index, { firstSlot }] as const,
+  );
+  const ranges = slotRangesOfLeases(initialShards, starts);
+  return Array.from({ length: initialShards + splits.length }, (_, shard) => {
+    const lastSlot = ranges.slotsOf(shard)?.lastSlot;
+    const initial = shard < initialShards ? shardToSlots(shard, initialShards) : undefined;
+    return lastSlot === initial?.lastSlot ? undefined : lastSlot;
+  });
 }

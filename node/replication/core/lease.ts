@@ -19,6 +19,8 @@ export interface ShardLease {
   readonly assignment: readonly string[];
   /** The first slot of a shard that was split off from another one. */
   readonly firstSlot?: number | undefined;
+  /** The last slot of a shard that has split, or was split off. Only the operator changes it. */
+  readonly lastSlot?: number | undefined;
   /** Only while the shard is planned: the shard that still has its slots. */
   readonly parent?: number | undefined;
   /** After the split: the epoch of the entry that split this shard off. Later leaders keep it. */

@@ -9,6 +9,7 @@ import { expect } from 'chai';
 import { frame, type Harness, makeHarness } from '../../engine/testing/engine-harness.ts';
 import type { NodeAddresses } from '../../runtime/topology.ts';
 import { Batches, type Outcome } from '../batches.ts';
+import type { CoreEvent } from '../core/inputs-and-effects.ts';
 import { TcpTransport } from '../peers/tcp-transport.ts';
 import type { ReplicaVolume } from '../replica-volume.ts';
 import { replicationBounds } from '../replication-memory.ts';
@@ -45,6 +46,8 @@ export class EngineNode {
 
   /** Why connections of this node were refused, by any side. */
   readonly refusals: string[] = [];
+  /** The kinds of all events that its shards have emitted. */
+  readonly eventKinds = new Set<CoreEvent['kind']>();
 
   constructor(options: EngineNodeOptions) {
     const { ordinal, leases, onChange, contentFormat = 1, minInSync = 2, start = 0 } = options;
@@ -88,7 +91,10 @@ export class EngineNode {
       scheduler,
       wallMs: () => Date.now(),
       seed: ordinal,
-      onReport: onChange,
+      onReport: ({ events }) => {
+        for (const { kind } of events) this.eventKinds.add(kind);
+        onChange();
+      },
       volume: options.volume,
     });
   }
