@@ -189,6 +189,8 @@ export interface EngineImports {
    * a `ScriptResult`.
    */
   runScript(thread: number, command: number, protocol: number): number;
+  /** Returns the processor time of this thread. Must not throw. */
+  readCpuMicroseconds(): number;
   /** Keeps the message of the current command (kept-messages.ts). Must not throw. */
   keepMessage(thread: number, index: number, isSharded: number): number;
   /** Keeps the event of a change that is visible now (kept-events.ts). Must not throw. */
@@ -239,6 +241,7 @@ const runNothing = (): never => {
 };
 const noImports: EngineImports = {
   runScript: runNothing,
+  readCpuMicroseconds: runNothing,
   keepMessage: runNothing,
   keepEvent: runNothing,
 };
@@ -247,12 +250,12 @@ const noImports: EngineImports = {
 export function instantiate(
   module: WebAssembly.Module,
   memory: WebAssembly.Memory,
-  { runScript, keepMessage, keepEvent }: EngineImports = noImports,
+  imports: EngineImports = noImports,
 ): EngineExports {
   const abort = (): never => {
     throw new Error('the engine aborted');
   };
-  const env = { memory, abort, runScript, keepMessage, keepEvent };
+  const env = { memory, abort, ...imports };
   const instance = new WebAssembly.Instance(module, { env });
   return instance.exports as unknown as EngineExports;
 }

@@ -66,6 +66,7 @@ export class WasmEngine implements Engine {
         if (this.scriptHost === undefined) return this.#refuseScript();
         return this.scriptHost.runScript(command, protocol === 3 ? 3 : 2);
       },
+      readCpuMicroseconds: () => this.scriptHost?.readCpuMicroseconds() ?? 0,
       keepMessage: (_thread, index, isSharded) =>
         this.keptMessages.keepMessage(index, isSharded !== 0),
       keepEvent: (event, key, length) => this.keptEvents.keepEvent(event, key, length),

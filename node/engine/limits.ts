@@ -71,17 +71,26 @@ export const engineLimits = {
    */
   commandArgumentsMax: 8193,
   /**
-   * The same for a transaction of GET, SET, MSET and EXPIRE, which takes up to 8 ms. Smaller: `cache.set_many` of Django
-   * accepts fewer keys than MSET, because it also sends EXPIRE for each key.
+   * The same for a transaction. With GET, SET, MSET and EXPIRE, it takes up to 25 ms. Smaller: RQ starts no delayed job any
+   * more when many are due, because it moves 1,000 in one transaction, with 42 arguments or more for each.
    */
-  transactionArgumentsMax: 20_481,
+  transactionArgumentsMax: 65_536,
+  /**
+   * Processor time of a transaction after it has done the work of the longest command. Then it has had about as much as a
+   * script. More: heartbeats are late.
+   */
+  overtimeMicrosecondsMax: 40_000,
+  /** Work of each command in this overtime, in addition to its arguments. It is enough to change a value of some KiB. */
+  overtimeCommandWorkMax: 32,
+  /** Work between two readings of the clock, each of which is a system call. */
+  overtimeCheckWork: 256,
   /**
    * Additional work for the scripts of a transaction, which takes up to 20 ms. Laravel adds each job of a batch with a
    * script, and all of them in one transaction. Without this, it could add fewer than 300 jobs.
    */
   transactionScriptWorkMax: 40_960,
   /**
-   * Records that a script can write. They are in one batch, and each needs 32 bytes and some time until the commit.
+   * Records that a script, or a transaction in overtime, can write. They are in one batch, and each needs 32 bytes and some time until the commit.
    * Smaller: BullMQ could not start 1,000 delayed jobs in one script, which writes up to 8,000 records.
    */
   scriptEntriesMax: 32_768,

@@ -14,6 +14,8 @@ export interface ScriptHost {
    * of the reply. Must not throw.
    */
   runScript(command: number, protocol: 2 | 3): number;
+  /** Returns the processor time of this thread, which limits scripts and long transactions. */
+  readonly readCpuMicroseconds: () => number;
 }
 
 /** What `runScript` returns instead of a length. */

@@ -225,14 +225,10 @@ describe('transactions', () => {
     const expiry = keys.map((key) => `EXPIRE ${key} 100`).join(', ');
     expect(chunk(harness, `MULTI, ${values}, ${expiry}, EXEC`)).to.match(/\*4097\r\n\+OK\r\n:1/);
     expect(run(harness, ['TTL', '{t}4095'])).to.equal(':100\r\n');
-    expect(chunk(harness, `MULTI, ${values}, ${expiry}, PING, EXEC`)).to.match(
-      /-ERR a transaction may have at most .* 20481 in .*\r\n-EXECABORT/,
+    const longest = [values, values, ...Array(4).fill(expiry)].join(', ');
+    expect(chunk(harness, `MULTI, ${longest}, EXEC`)).to.match(
+      /-ERR a transaction may have at most 65536 .*\r\n-EXECABORT/,
     );
-    const hashes = keys.map((key) => `HSET ${key}:h a b`).join(', ');
-    expect(chunk(harness, `MULTI, ${hashes}, EXEC`)).to.match(
-      /-ERR a transaction may have at most/,
-    );
-    expect(run(harness, ['EXISTS', '{t}0:h'])).to.equal(':0\r\n');
   });
 
   it('do at most the work of one long command', () => {

@@ -56,7 +56,7 @@ export class ScriptRunner implements ScriptHost {
   permission: ScriptPermission | undefined;
   readonly #calls: ScriptCalls;
   readonly #options: ScriptRunnerOptions;
-  readonly #cpu: () => number;
+  readonly readCpuMicroseconds: () => number;
   #isReadOnly = false;
   #nowMicroseconds = 0;
   /** Processor time at which the script must end; 0: it has just begun. */
@@ -68,7 +68,7 @@ export class ScriptRunner implements ScriptHost {
     this.#options = options;
     this.#calls = options.engine.scriptCalls;
     options.engine.scriptHost = this;
-    this.#cpu = options.cpuMicroseconds ?? threadMicroseconds;
+    this.readCpuMicroseconds = options.cpuMicroseconds ?? threadMicroseconds;
     const redis = makeRedisLibrary({
       calls: this.#calls,
       isReadOnly: () => this.#isReadOnly,
@@ -215,7 +215,7 @@ export class ScriptRunner implements ScriptHost {
     // Real time is cheaper to read, and passes at least as fast as processor time.
     const nowMs = this.#options.monotonicMs?.() ?? performance.now();
     if (nowMs < this.#checksAtMs) return;
-    const used = this.#cpu();
+    const used = this.readCpuMicroseconds();
     if (this.#endsAt === 0) this.#endsAt = used + cpuMicrosecondsMax;
     if (used > this.#endsAt) throw new ScriptEnd('error', tooSlow);
     this.#checksAtMs = nowMs + (this.#endsAt - used) / 1000;

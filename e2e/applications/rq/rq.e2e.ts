@@ -33,6 +33,11 @@ describe('RQ', () => {
     expect(await sender.ended, sender.output).to.equal(0);
   });
 
+  it('starts 1,000 jobs that are due together, and adds as many at once', async () => {
+    await using sender = new Program([python, 'send.py', 'backlog'], options(0));
+    expect(await sender.ended, sender.output).to.equal(0);
+  });
+
   it('loses no job when a node dies, also with delays and retries', async () => {
     const leader = database.leaderOf(number);
     const survivor = options((leader + 1) % 3);

@@ -11,6 +11,7 @@ from redis.backoff import ExponentialBackoff
 from redis.retry import Retry as Retrying
 from rq import Queue, Retry
 from rq.results import Result
+from rq.scheduler import RQScheduler
 
 import jobs
 
@@ -40,6 +41,18 @@ def priorities():
         result_of(job)
     order = connection.lrange("order", 0, -1)
     assert order == [b"high", b"high", b"low", b"low"], order
+
+
+def backlog():
+    """RQ moves 1,000 due jobs in one transaction, and has no setting for fewer."""
+    queue = Queue("backlog", connection=connection)
+    for number in range(1000):
+        queue.enqueue_in(timedelta(seconds=-5), jobs.double, number, retry=Retry(max=1))
+    scheduler = RQScheduler([queue], connection=connection)
+    scheduler.acquire_locks()
+    scheduler.enqueue_scheduled_jobs()
+    queue.enqueue_many([Queue.prepare_data(jobs.double, (number,)) for number in range(1000)])
+    assert queue.count == 2000, queue.count
 
 
 def send(number):

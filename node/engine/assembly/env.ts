@@ -6,6 +6,9 @@
 /** Runs the script of the current command. `protocol`: the RESP version of the client. */
 export declare function runScript(thread: u32, command: i32, protocol: u32): i32;
 
+/** Returns the processor time of this thread. */
+export declare function readCpuMicroseconds(): f64;
+
 /**
  * Keeps the message of the current command until the call ends. `index`: the number of messages that this call has
  * kept. Returns the number of subscribers of this node in the lower 32 bits, and the work of finding them in the upper

@@ -10,6 +10,8 @@ import { encode } from './raw-client.ts';
 
 const argumentsMax = engineLimits.commandArgumentsMax - 1;
 const { transactionArgumentsMax } = engineLimits;
+/** `cache.set_many` of Django with as many keys as MSET. Longer transactions have the time of a script. */
+const shortTransactionArguments = 20_481;
 const longKey = `{t}${'a'.repeat(60_000)}`;
 const stars = `${'*?'.repeat(20)}!`;
 
@@ -57,25 +59,38 @@ const expensiveScripts = [
   'for i = 1, 30000 do redis.call("INCR", KEYS[1] .. ":" .. i) end',
 ];
 
-/** These have more time than other commands. Several in a pipeline must not share a turn. */
-export const longScripts = new Map(
-  expensiveScripts.map((script) => {
-    const calls = pipeline(3, (key) => ['EVAL', script, '1', key]);
-    return [script, script.includes('longest') ? all(longest, calls) : calls];
-  }),
-).set(
-  'a transaction with thousands of short scripts',
+/** Repeats a command until the transaction has all arguments. */
+const longestTransaction = (wordsOf: (key: string) => string[]) =>
   all(
     one('MULTI'),
-    pipeline(Math.floor(transactionArgumentsMax / 4), (key) => [
+    pipeline(Math.floor(transactionArgumentsMax / wordsOf('').length), wordsOf),
+    one('EXEC'),
+  );
+
+/** These have more time than other commands. Several in a pipeline must not share a turn. */
+export const longScripts = new Map([
+  ...expensiveScripts.map((script) => {
+    const calls = pipeline(3, (key) => ['EVAL', script, '1', key]);
+    return [script, script.includes('longest') ? all(longest, calls) : calls] as const;
+  }),
+  ...Object.entries({
+    'a transaction with thousands of short scripts': longestTransaction((key) => [
       'EVAL',
       'redis.call("set", KEYS[1], 1)',
       '1',
       key,
     ]),
-    one('EXEC'),
-  ),
-);
+    'the longest transaction of GET': longestTransaction((key) => ['GET', key]),
+    'the longest transaction of SET': longestTransaction((key) => ['SET', key, 'value']),
+    'the longest transaction of HSET': longestTransaction((key) => ['HSET', `${key}:h`, 'f', 'v']),
+    'the longest transaction of ZINCRBY': longestTransaction((key) => [
+      'ZINCRBY',
+      '{t}ranks',
+      '1',
+      key,
+    ]),
+  }),
+]);
 
 /** Clients of RESP3 can continue with other commands. */
 const listen = one('HELLO', '3');
@@ -234,10 +249,10 @@ export const expensiveCommands: Readonly<Record<string, () => Buffer>> = {
   ),
   EXEC: all(
     one('MULTI'),
-    pipeline(Math.floor(transactionArgumentsMax / 2), (key) => ['GET', key]),
+    pipeline(Math.floor(shortTransactionArguments / 2), (key) => ['GET', key]),
     one('EXEC'),
     one('MULTI'),
-    pipeline(Math.floor(transactionArgumentsMax / 3), (key) => ['SET', key, 'value']),
+    pipeline(Math.floor(shortTransactionArguments / 3), (key) => ['SET', key, 'value']),
     one('EXEC'),
     longest,
     one('MULTI'),

@@ -6,6 +6,8 @@
  * - A transaction that only reads needs no mutex. All its commands use the same side of the shard.
  * - If a command has to wait, runs out of memory or finds the leadership changed, the whole queue is rolled back.
  *   Other errors are replies, as in Redis.
+ * - A transaction can always do the work of one long command. Then it is in overtime: like a script, it continues with
+ *   cheap commands until its processor time ends, and is rolled back then.
  * - The queue is kept until the writes are published. If that fails, EXEC runs again.
  */
 import {
@@ -14,7 +16,9 @@ import {
   CMD_GET,
   CMD_MSET,
   CMD_PEXPIRE,
+  CMD_PUBLISH,
   CMD_SET,
+  CMD_SPUBLISH,
   COMMAND_ARGUMENTS_MAX,
   MESSAGE_EXEC_ABORT,
   MESSAGE_EXEC_ABORT_LENGTH,
@@ -29,6 +33,10 @@ import {
   MESSAGE_LONG_TRANSACTION,
   MESSAGE_LONG_TRANSACTION_LENGTH,
   OUTPUT_SLACK_BYTES,
+  OVERTIME_CHECK_WORK,
+  OVERTIME_COMMAND_WORK_MAX,
+  OVERTIME_MICROSECONDS_MAX,
+  SCRIPT_ENTRIES_MAX,
   STOP_LONG_VALUE,
   STOP_OUTPUT_FULL,
   STOP_PARK,
@@ -46,6 +54,7 @@ import {
   startWrite,
 } from '../commands/command-access';
 import { leadershipOf } from '../control';
+import { readCpuMicroseconds } from '../env';
 import { header, Thread } from '../arena-layout';
 import { mayUseReserve } from '../memory/runs';
 import { executeQueued, setCommitted } from '../resp/execute';
@@ -149,6 +158,7 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   let bytes: u32 = 0;
   let buffer: usize = 0;
   thread.transaction = 1;
+  transaction.endsAtMicroseconds = 0;
   let result = runOrUndo(thread, transaction, shard);
   while (result == STOP_OUTPUT_FULL && bytes < TRANSACTION_REPLY_BYTES_MAX) {
     if (buffer != 0) dropBlob(thread, buffer);
@@ -221,10 +231,28 @@ function isShort(command: i32): bool {
   return writes || command == CMD_GET || command == CMD_EXPIRE || command == CMD_PEXPIRE;
 }
 
+/** Returns how much of the `work` of the current command can be done in overtime. */
+function overtimeWorkOf(thread: Thread, work: u32): u32 {
+  const command = thread.command;
+  // Processor time doesn't limit the memory for messages.
+  if (command == CMD_PUBLISH || command == CMD_SPUBLISH || isScript(thread)) return 0;
+  return min(work, thread.argc + OVERTIME_COMMAND_WORK_MAX) - (isShort(command) ? thread.argc : 0);
+}
+
+/** The first call begins the overtime. All runs of the queue share it. */
+function hasTimeLeft(transaction: Transaction): bool {
+  const now = readCpuMicroseconds();
+  if (transaction.endsAtMicroseconds == 0) transaction.endsAtMicroseconds = now + <f64>OVERTIME_MICROSECONDS_MAX;
+  return now <= transaction.endsAtMicroseconds;
+}
+
 /** Runs all commands once. Returns PROCEED, or why the queue must be rolled back. */
 function runCommands(thread: Thread, transaction: Transaction, shard: Shard, isWriter: bool): i32 {
   let limit = thread.work + COMMAND_ARGUMENTS_MAX;
   let scriptWorkLeft = TRANSACTION_SCRIPT_WORK_MAX;
+  let overtimeWork: u32 = 0;
+  let checkedWork = thread.work;
+  const firstEntry = isWriter ? shard.logEntries : 0;
   let scriptBytes: u64 = 0;
   let written: u64 = 0;
   thread.out += writeArrayHeader(thread.out, transaction.commands);
@@ -256,7 +284,13 @@ function runCommands(thread: Thread, transaction: Transaction, shard: Shard, isW
       scriptWorkLeft -= shortWork;
       limit += shortWork;
     }
-    if (thread.work > limit && thread.position < thread.end) return TOO_LONG;
+    overtimeWork += overtimeWorkOf(thread, thread.work - work);
+    if (thread.work <= limit || thread.position == thread.end) continue;
+    if (thread.work > limit + overtimeWork) return TOO_LONG;
+    if (isWriter && shard.logEntries - firstEntry > SCRIPT_ENTRIES_MAX) return TOO_LONG;
+    if (thread.work - checkedWork < OVERTIME_CHECK_WORK) continue;
+    if (!hasTimeLeft(transaction)) return TOO_LONG;
+    checkedWork = thread.work;
   }
   return PROCEED;
 }

@@ -31,6 +31,8 @@ export class Transaction {
   queue: usize;
   queueCapacity: u32;
   queueBytes: u32;
+  /** The processor time at which EXEC must end. 0: it isn't in overtime. */
+  endsAtMicroseconds: f64;
 
   /** Watched keys: u64 version, u32 length of the key, key. */
   watched: usize;
