@@ -39,6 +39,15 @@ describe('the least memory of a node', () => {
     }
   });
 
+  it('grows with the limits of scripts, but never beyond what nodes need', () => {
+    for (const needs of cases.map((one) => ({ ...one, scriptLimitFactor: 4 }))) {
+      const least = leastMemoryMebibytes(needs);
+      // Other parts grow with the limit, and the estimate omits that.
+      expect(canStart(Math.ceil(least * 1.5), needs), JSON.stringify(needs)).to.equal(true);
+      expect(canStart(least - 1, needs), JSON.stringify(needs)).to.equal(false);
+    }
+  });
+
   it('is also what the API server checks', () => {
     const crd = readFileSync(new URL('../crds/rdbclusters.rdb.dev.yaml', import.meta.url), 'utf8');
     const { nodeMebibytes, threadMebibytes } = limits;

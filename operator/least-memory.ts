@@ -6,6 +6,7 @@ export interface MemoryNeeds {
   readonly connections: number | undefined;
   readonly usesTls: boolean;
   readonly hasVolume: boolean;
+  readonly scriptLimitFactor?: number | undefined;
 }
 
 /**
@@ -18,6 +19,7 @@ export function leastMemoryMebibytes({
   connections = 0,
   usesTls,
   hasVolume,
+  scriptLimitFactor = 1,
 }: MemoryNeeds): number {
   const { nodeMebibytes, threadMebibytes, volumeMebibytes, tls, connectionKibibytes } = limits;
   const further = Math.max(0, connections - limits.connectionsIncluded);
@@ -25,5 +27,6 @@ export function leastMemoryMebibytes({
     ? tls.nodeMebibytes + tls.threadMebibytes * threads
     : (further * connectionKibibytes) / 1024;
   const forVolume = hasVolume ? volumeMebibytes : 0;
-  return Math.ceil(nodeMebibytes + threadMebibytes * threads + forClients + forVolume);
+  const forThread = threadMebibytes + limits.scriptFactorMebibytes * (scriptLimitFactor - 1);
+  return Math.ceil(nodeMebibytes + forThread * threads + forClients + forVolume);
 }

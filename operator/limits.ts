@@ -310,6 +310,10 @@ export const limits = {
    */
   nodeMebibytes: 358,
   threadMebibytes: 52,
+  /** More for each thread and each step of `scriptLimitFactor`. */
+  scriptFactorMebibytes: 96,
+  /** The promise for each such step. It has five heartbeats, and a script should delay at most one. */
+  scriptFactorPromiseMs: 250,
   /** What a node with TLS needs in addition. */
   tls: { nodeMebibytes: 5, threadMebibytes: 10 },
   /** What a node with a volume needs in addition. */

@@ -98,6 +98,7 @@ export interface RDbClusterSpec {
   readonly tls?: Tls;
   readonly clients?: Sources & { readonly maxConnections?: number };
   readonly monitoring?: Sources & { readonly perShardMetrics?: boolean };
+  readonly scriptLimitFactor?: number;
   readonly logLevel?: 'trace' | 'debug' | 'info' | 'warn' | 'error';
   readonly terminationGracePeriodSeconds: number;
   readonly hibernate?: boolean;
@@ -386,6 +387,7 @@ export const specFields = {
   monitoring: { from: true, perShardMetrics: true } satisfies Fields<
     NonNullable<RDbClusterSpec['monitoring']>
   >,
+  scriptLimitFactor: true,
   logLevel: true,
   terminationGracePeriodSeconds: true,
   hibernate: true,

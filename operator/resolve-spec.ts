@@ -103,15 +103,27 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
         'a different node; lower replicationFactor',
     );
   }
+  const { scriptLimitFactor = 1 } = spec;
+  const promiseMsMin = scriptLimitFactor * limits.scriptFactorPromiseMs;
+  if (scriptLimitFactor > 1 && spec.failover.promiseMilliseconds < promiseMsMin) {
+    problems.push(
+      `scriptLimitFactor is ${scriptLimitFactor}, so a script could cause a failover: lower it, or ` +
+        `raise failover.promiseMilliseconds to ${promiseMsMin}`,
+    );
+  }
   const connections = spec.clients?.maxConnections;
   const neededMebibytes = leastMemoryMebibytes({
-    ...{ threads, connections },
+    ...{ threads, connections, scriptLimitFactor },
     usesTls: certificateSecretOf(cluster) !== undefined,
     hasVolume: spec.persistence?.mode === 'Log',
   });
   if (memoryLimitBytes < neededMebibytes * mebibyte) {
     const needs = `${threads} data threads${connections === undefined ? '' : ` and ${connections} connections`}`;
-    const remedies = `threads${connections === undefined ? '' : ' or clients.maxConnections'}`;
+    const remedies = [
+      'threads',
+      ...(connections === undefined ? [] : ['clients.maxConnections']),
+      ...(scriptLimitFactor > 1 ? ['scriptLimitFactor'] : []),
+    ].join(' or ');
     problems.push(
       `resources.limits.memory must be at least ${neededMebibytes}Mi for ${needs}: raise it, or set ${remedies} lower`,
     );

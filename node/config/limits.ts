@@ -16,6 +16,11 @@ export const limits = {
   toolBytes: 24 * mebibyte,
   /** Memory of a data thread: its heap, its reply buffers, and its own copy of the gRPC code. */
   threadBytes: 40 * mebibyte,
+  /**
+   * More for each step of RDB_SCRIPT_LIMIT_FACTOR. Most of it is garbage. Measured: hostile scripts
+   * took 634 MiB at factor 8.
+   */
+  scriptFactorBytes: 96 * mebibyte,
   /** With less room for data, a node does not start. */
   dataBytesMin: 64 * mebibyte,
   /**
@@ -38,6 +43,8 @@ export const limits = {
   threadsMax: 64,
   shardsMax: 1024,
   connectionsMax: 1_000_000,
+  /** With more, a script reaches its limits for writes first, which don't grow. */
+  scriptLimitFactorMax: 8,
   /** Also bounds how many bytes the engine copies at once for a request. */
   keyBytesMax: 64 * 1024,
   valueBytesMax: 64 * mebibyte,

@@ -368,6 +368,14 @@ export const settings = {
     fallback: 16 * 2 ** 20,
     meaning: 'Maximum length of a value.',
   }),
+  scriptLimitFactor: integer({
+    name: 'RDB_SCRIPT_LIMIT_FACTOR',
+    min: 1,
+    max: limits.scriptLimitFactorMax,
+    fallback: 1,
+    meaning:
+      'Multiplies the time and the memory of a script, and the time of a transaction. A promise should have 250 ms times this factor.',
+  }),
   connectionsMax: integer({
     name: 'RDB_CONNECTIONS_MAX',
     min: 1,

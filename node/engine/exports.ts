@@ -189,7 +189,7 @@ export interface EngineImports {
    * a `ScriptResult`.
    */
   runScript(thread: number, command: number, protocol: number): number;
-  /** Returns the processor time of this thread. Must not throw. */
+  /** The clock of the `ScriptHost`. Must not throw. */
   readCpuMicroseconds(): number;
   /** Keeps the message of the current command (kept-messages.ts). Must not throw. */
   keepMessage(thread: number, index: number, isSharded: number): number;

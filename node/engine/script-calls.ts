@@ -14,7 +14,7 @@ export interface ScriptHost {
    * of the reply. Must not throw.
    */
   runScript(command: number, protocol: 2 | 3): number;
-  /** Returns the processor time of this thread, which limits scripts and long transactions. */
+  /** Returns the processor time of this thread, divided by RDB_SCRIPT_LIMIT_FACTOR. It limits long transactions. */
   readonly readCpuMicroseconds: () => number;
 }
 

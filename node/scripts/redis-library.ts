@@ -49,6 +49,8 @@ const remedies: Readonly<Record<string, string>> = {
 };
 
 export interface RedisLibraryOptions {
+  /** The longest reply to a command. */
+  readonly replyBytesMax: number;
   readonly calls: ScriptCalls;
   /** The script must not write. */
   readonly isReadOnly: () => boolean;
@@ -233,7 +235,7 @@ class CommandCaller {
   #callWithRoom(words: readonly string[]): LuaValue {
     const { calls } = this.#options;
     let reply: LuaValue;
-    const hasMemory = calls.withReplyBuffer(scriptLimits.replyBytesMax, () => {
+    const hasMemory = calls.withReplyBuffer(this.#options.replyBytesMax, () => {
       const result = calls.call(words);
       if (result === CallResult.OutputFull) {
         throw new ScriptEnd('error', 'ERR the reply to a command of the script is too long');

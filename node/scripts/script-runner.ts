@@ -17,6 +17,7 @@ import { type LuaValue, one, typeName } from './lua/lua-values.ts';
 import { resetRandomSeed } from './lua/math-library.ts';
 import { threadMicroseconds } from './processor-time.ts';
 import { makeRedisLibrary, ScriptEnd, scriptProtocol } from './redis-library.ts';
+import { makeScriptBounds, type ScriptBounds } from './script-bounds.ts';
 import { type Script, ScriptCache } from './script-cache.ts';
 import { encodeError, encodeResult } from './script-replies.ts';
 import { SharedScripts } from './shared-scripts.ts';
@@ -32,6 +33,8 @@ export interface ScriptRunnerOptions {
   readonly cpuMicroseconds?: () => number;
   /** Real time in milliseconds. Default: `performance.now`. */
   readonly monotonicMs?: () => number;
+  /** Multiplies the time and the memory of a script, and the time of a transaction. Default: 1. */
+  readonly limitFactor?: number;
   readonly log?: (isWarning: boolean, message: string) => void;
   /** Counts a script that was undone and failed, because it needed too much time or memory. */
   readonly count?: (name: 'slowScripts' | 'largeScripts') => void;
@@ -39,13 +42,10 @@ export interface ScriptRunnerOptions {
 
 /** Position of the first key. The number of keys is before it. */
 const firstKey = 3;
-const { cpuMicrosecondsMax, stepsOfWork, workOfScript } = scriptLimits;
+const { stepsOfWork, workOfScript } = scriptLimits;
 
-const tooSlow = `ERR the script took more than ${cpuMicrosecondsMax / 1000} ms of processor time and was undone: do less in one script`;
 const notHere =
   'ERR Script attempted to access a non local key in a cluster node: declare the keys of the script';
-const longArguments = `ERR the arguments of a script may have at most ${scriptLimits.bytesMax / 2 ** 20} MiB`;
-const tooLarge = `ERR the script made more than ${scriptLimits.bytesMax / 2 ** 20} MiB of strings and tables and was undone: do less in one script`;
 
 /** Returns the error if the user can't run a command with these keys. A character is one byte. */
 export type ScriptPermission = (words: readonly string[]) => string | undefined;
@@ -56,21 +56,27 @@ export class ScriptRunner implements ScriptHost {
   permission: ScriptPermission | undefined;
   readonly #calls: ScriptCalls;
   readonly #options: ScriptRunnerOptions;
-  readonly readCpuMicroseconds: () => number;
+  readonly #cpu: () => number;
+  readonly #bounds: ScriptBounds;
   #isReadOnly = false;
   #nowMicroseconds = 0;
   /** Processor time at which the script must end; 0: it has just begun. */
   #endsAt = 0;
   /** The script can't have used up its processor time before this time. */
   #checksAtMs = 0;
+  readonly #endForMemory = (): never => {
+    throw new ScriptEnd('error', this.#bounds.tooLarge);
+  };
 
   constructor(options: ScriptRunnerOptions) {
     this.#options = options;
     this.#calls = options.engine.scriptCalls;
     options.engine.scriptHost = this;
-    this.readCpuMicroseconds = options.cpuMicroseconds ?? threadMicroseconds;
+    this.#cpu = options.cpuMicroseconds ?? threadMicroseconds;
+    this.#bounds = makeScriptBounds(options.limitFactor ?? 1);
     const redis = makeRedisLibrary({
       calls: this.#calls,
+      replyBytesMax: this.#bounds.replyBytesMax,
       isReadOnly: () => this.#isReadOnly,
       findProblem: (words) => this.#findProblem(words),
       nowMicroseconds: () => this.#readTime(),
@@ -94,10 +100,14 @@ export class ScriptRunner implements ScriptHost {
     }
   }
 
+  readCpuMicroseconds(): number {
+    return this.#cpu() / this.#bounds.factor;
+  }
+
   #run(command: number, protocol: 2 | 3): number {
     const { name = '' } = commands[command] ?? {};
-    const given = this.#calls.readArguments(scriptLimits.bytesMax);
-    if (given === undefined) return this.#reply(encodeError(longArguments));
+    const given = this.#calls.readArguments(this.#bounds.bytesMax);
+    if (given === undefined) return this.#reply(encodeError(this.#bounds.longArguments));
     const [source = '', countText = '', ...words] = given;
     // The engine finds the slot of a transaction. It must read the same number.
     const count = /^(?:0|-?[1-9]\d{0,8})$/.test(countText) ? Number(countText) : Number.NaN;
@@ -164,7 +174,7 @@ export class ScriptRunner implements ScriptHost {
       else {
         // Other clients come before the next command of this one. After a slow script, a transaction must end, too.
         const { callWorkMax, transactionArgumentsMax, transactionScriptWorkMax } = engineLimits;
-        const isSlow = end.error === tooSlow;
+        const isSlow = end.error === this.#bounds.tooSlow;
         const leastWork = isSlow ? transactionArgumentsMax + transactionScriptWorkMax : callWorkMax;
         this.#calls.end(leastWork);
         this.#options.count?.(isSlow ? 'slowScripts' : 'largeScripts');
@@ -181,7 +191,7 @@ export class ScriptRunner implements ScriptHost {
     scriptProtocol.version = 2;
     resetJsonSettings();
     resetRandomSeed();
-    beginScript({ bytes: scriptLimits.bytesMax, checkTime, endForMemory });
+    beginScript({ bytes: this.#bounds.bytesMax, checkTime, endForMemory: this.#endForMemory });
     timed = this;
     luaState.keys = new LuaTable(words.slice(0, count));
     luaState.argv = new LuaTable(words.slice(count));
@@ -189,7 +199,7 @@ export class ScriptRunner implements ScriptHost {
     try {
       const result = one(script.run(luaState.keys, luaState.argv));
       // The reply has room of its own.
-      luaState.bytes = scriptLimits.bytesMax;
+      luaState.bytes = this.#bounds.bytesMax;
       reply = encodeResult(result, { client: protocol, script: scriptProtocol.version });
     } catch (error) {
       if (error instanceof ScriptEnd) return error;
@@ -215,9 +225,9 @@ export class ScriptRunner implements ScriptHost {
     // Real time is cheaper to read, and passes at least as fast as processor time.
     const nowMs = this.#options.monotonicMs?.() ?? performance.now();
     if (nowMs < this.#checksAtMs) return;
-    const used = this.readCpuMicroseconds();
-    if (this.#endsAt === 0) this.#endsAt = used + cpuMicrosecondsMax;
-    if (used > this.#endsAt) throw new ScriptEnd('error', tooSlow);
+    const used = this.#cpu();
+    if (this.#endsAt === 0) this.#endsAt = used + this.#bounds.cpuMicrosecondsMax;
+    if (used > this.#endsAt) throw new ScriptEnd('error', this.#bounds.tooSlow);
     this.#checksAtMs = nowMs + (this.#endsAt - used) / 1000;
   }
 
@@ -249,9 +259,6 @@ interface ScriptCall {
 /** The runner whose script is running. */
 let timed: ScriptRunner | undefined;
 const checkTime = (): void => timed?.checkTime();
-const endForMemory = (): never => {
-  throw new ScriptEnd('error', tooLarge);
-};
 
 /** Returns the work of the script that has just ended or was undone. */
 function workOfRun(): number {

@@ -67,6 +67,7 @@ function deriveConfiguration(settings: Settings, read: ReadFile): NodeConfigurat
     percent: settings.memoryBudgetPercent,
     threads,
     connectionsMax: settings.connectionsMax,
+    scriptLimitFactor: settings.scriptLimitFactor,
     usesTls: settings.tlsDirectory !== undefined,
     keyBytesMax: settings.keyBytesMax,
     valueBytesMax: settings.valueBytesMax,

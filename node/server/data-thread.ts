@@ -135,6 +135,7 @@ class DataThread {
       scripts: new ScriptRunner({
         engine,
         memory: start.scripts,
+        limitFactor: start.settings.scriptLimitFactor,
         nowMicroseconds: () => readMicroseconds(clock),
         log: (isWarning, message) => this.#log[isWarning ? 'warn' : 'info']({}, message),
         count: (name) => row?.add(name, 1),

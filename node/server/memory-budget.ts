@@ -26,6 +26,8 @@ export interface BudgetInput {
   readonly valueBytesMax: number;
   /** The node stores its data on a volume. */
   readonly hasVolume?: boolean;
+  /** Larger scripts need a larger heap in each thread. Default: 1. */
+  readonly scriptLimitFactor?: number | undefined;
 }
 
 /** Maximum bytes of each part of the node. */
@@ -76,14 +78,15 @@ export function sumOfBounds(bounds: MemoryBounds): number {
  * and at most one arena. Throws ConfigurationError if the limit is too small.
  */
 export function computeMemoryBudget(input: BudgetInput): MemoryBudget {
-  const { memoryLimitBytes: limit, threads } = input;
+  const { memoryLimitBytes: limit, threads, scriptLimitFactor = 1 } = input;
   if (limit < limits.memoryLimitBytesMin) {
     throw tooSmallError(input, `a node needs at least ${showBytes(limits.memoryLimitBytesMin)}`);
   }
+  const scriptBytes = limits.scriptFactorBytes * (scriptLimitFactor - 1);
   const others = {
     process: { processBytes: limits.processBytes },
     tools: { toolBytes: limits.toolBytes },
-    threads: { threadBytes: limits.threadBytes * threads },
+    threads: { threadBytes: (limits.threadBytes + scriptBytes) * threads },
     replication: replicationBounds(limit),
     serving: servingBounds(input),
     volume: { volumeBytes: input.hasVolume ? volumeBytesMax(input.valueBytesMax) : 0 },
@@ -102,7 +105,8 @@ export function computeMemoryBudget(input: BudgetInput): MemoryBudget {
       input,
       `${threads} threads, ${input.connectionsMax} connections and values of ` +
         `${showBytes(input.valueBytesMax)} leave ${Math.max(0, Math.floor(wanted / 2 ** 20))}Mi of it for data, and ` +
-        `${showBytes(leastBytes)} are needed: raise it, or lower RDB_THREADS, RDB_CONNECTIONS_MAX or RDB_VALUE_BYTES_MAX`,
+        `${showBytes(leastBytes)} are needed: raise it, or lower RDB_THREADS, RDB_CONNECTIONS_MAX or RDB_VALUE_BYTES_MAX` +
+        (scriptLimitFactor > 1 ? ', or RDB_SCRIPT_LIMIT_FACTOR' : ''),
     );
   }
   const overhead = limits.arenaOverheadBytes + fixed;

@@ -67,6 +67,27 @@ describe('the settings of the pods', () => {
     }
   });
 
+  it('contain the factor for scripts, if the promise and the memory allow it', () => {
+    const spec = { ...cluster.spec, scriptLimitFactor: 8 };
+    const changed = { ...cluster, spec };
+    const resolved = resolveSpec(changed);
+    expect(resolved.problems.join()).to.match(
+      /promiseMilliseconds to 2000.*scriptLimitFactor lower/,
+    );
+    const failover = { ...spec.failover, promiseMilliseconds: 2000 };
+    const resources = { limits: { memory: '2Gi' } };
+    expect(
+      resolveSpec({ ...cluster, spec: { ...spec, failover, resources } }).problems,
+    ).to.deep.equal([]);
+    const template = buildTemplate(changed, {
+      ...{ resolved, image: 'image', files: {}, delivery: mountDirectories('demo') },
+    });
+    expect(JSON.stringify(template.spec)).to.contain(
+      '{"name":"RDB_SCRIPT_LIMIT_FACTOR","value":"8"}',
+    );
+    expect(byName.get('RDB_SCRIPT_LIMIT_FACTOR')?.parse('8')).to.have.property('value', 8);
+  });
+
   it('follow the fields that few clusters have', () => {
     const more: Partial<typeof defaultSpec> = {
       clients: { maxConnections: 20_000 },

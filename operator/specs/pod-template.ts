@@ -169,6 +169,9 @@ function environment(
     ...(spec.clients?.maxConnections === undefined
       ? []
       : [plain('RDB_CONNECTIONS_MAX', spec.clients.maxConnections)]),
+    ...(spec.scriptLimitFactor === undefined
+      ? []
+      : [plain('RDB_SCRIPT_LIMIT_FACTOR', spec.scriptLimitFactor)]),
     variable,
     ...moreVariables,
     plain('RDB_LEASES', 'kubernetes'),

@@ -2230,6 +2230,15 @@ spec:
                                       description: The values for In and NotIn.
                                       type: array
                                       items: {type: string}
+                scriptLimitFactor:
+                  description: >-
+                    Multiplies the time (50 ms) and the memory (2 MiB) of a script, and the time of a transaction.
+                    Default: 1. Each further step takes 96 MiB for each data thread from the memory for data.
+                    failover.promiseMilliseconds must be at least 250 times this factor. A change replaces all pods, one at a time.
+                  type: integer
+                  format: int32
+                  minimum: 1
+                  maximum: 8
                 logLevel:
                   description: >-
                     Lowest level of the log lines that nodes print. They apply a change without a restart. Default: info.

@@ -6,7 +6,7 @@
 /** Runs the script of the current command. `protocol`: the RESP version of the client. */
 export declare function runScript(thread: u32, command: i32, protocol: u32): i32;
 
-/** Returns the processor time of this thread. */
+/** Returns the processor time of this thread, divided by RDB_SCRIPT_LIMIT_FACTOR. */
 export declare function readCpuMicroseconds(): f64;
 
 /**
