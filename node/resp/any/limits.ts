@@ -40,6 +40,10 @@ export const forwardingLimits = {
    * several requests can also fill the whole room for replies, if that is larger.
    */
   collectedReplyBytesMax: 36 * mebibyte,
+  /** Share of the data budget for replies to writes that wait for room. Less: fewer workers can take long jobs at once. */
+  keptRepliesShare: 1 / 4,
+  /** How long they wait. By then, the clients that had the room and read nothing are disconnected. */
+  keptRepliesMs: 60_000,
   /** Replies that never wait for room. A connection has more memory of its own. */
   shortReplyBytes: 1024,
   /**

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { readReply } from '../../server/testing/expect-replies.ts';
+import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny, withNodes } from '../../server/testing/serve-any.ts';
 
@@ -53,6 +53,27 @@ describe('the replies to a request', () => {
     client.send(reads);
     for (let left = 20; left > 0; left--) expect(await client.line()).to.match(/^-BUSY .* no room/);
     stuck.socket.destroy();
+  });
+
+  it('reach a worker that has removed an element while another client had their room', async function () {
+    this.timeout(60_000);
+    const bounds = { inputBytes: 2 ** 24, outputBytes: 2 ** 21 };
+    await using served = await serveAny(2, { shards: 2, bounds });
+    for (const port of served.ports) {
+      await using stuck = await RawClient.connect(port);
+      await using worker = await RawClient.connect(port);
+      await using client = await RawClient.connect(port);
+      await client.expect(['SETRANGE', 'a', '15999999', 'x'], ':16000000\r\n');
+      await client.expect(['RPUSH', 'jobs', value], ':1\r\n');
+      stuck.socket.pause();
+      stuck.command('GET', 'a');
+      while (stuck.socket.readableLength === 0) await nextTurn();
+      worker.command('BRPOP', 'jobs', '0');
+      while ((await runCommand(client, 'LLEN', 'jobs')) !== 0) await nextTurn();
+      stuck.socket.destroy();
+      expect(await worker.line()).to.equal('*2');
+      expect([await readReply(worker), await readReply(worker)]).to.deep.equal(['jobs', value]);
+    }
   });
 
   it('of several nodes need not fit into the room for replies together, but have a bound', async () => {

@@ -11,6 +11,9 @@ export const notServed = Buffer.from(messages.CLUSTER_DOWN);
 export const noRoomForReplies = Buffer.from(
   '-BUSY this node has no room for a long reply, because other clients do not read theirs: try again later\r\n',
 );
+export const repliesLost = Buffer.from(
+  '-UNKNOWN the command can have run, but this node had no memory for its reply: request fewer long values at once\r\n',
+);
 export const outOfMemory = Buffer.from(messages.OUT_OF_MEMORY);
 export const lostTwice = Buffer.from(
   '-UNKNOWN two nodes in a row did not answer this command, so it is not repeated: see their logs\r\n',

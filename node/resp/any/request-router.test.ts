@@ -1,6 +1,7 @@
 import { randomFillSync } from 'node:crypto';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { makeHarness } from '../../engine/testing/engine-harness.ts';
 import { incarnation } from '../../replication/core/identity.ts';
 import type {
   ForwardedOutcome,
@@ -16,18 +17,22 @@ import { type ClientRequest, RequestRouter, type RouterOptions } from './request
 let role = 'leader';
 let laterMs = 0;
 const services = {
-  engine: { shardOfSlot: () => 0, serving: () => ({ role }) },
+  engine: {
+    shardOfSlot: () => 0,
+    serving: () => ({ role }),
+    arena: { options: { budgetBytes: 0, threads: 1 } },
+  },
   clock: { nowMs: Date.now, monotonicMs: () => performance.now() + laterMs },
   settings: () => ({ promiseMilliseconds: 1_000 }),
 };
 
 function makeRouter(
-  options: Pick<RouterOptions, 'executor' | 'network'>,
+  options: Pick<RouterOptions, 'executor' | 'network'> & Partial<RouterOptions>,
   replyBytesMax = 1_000,
 ): RequestRouter {
   return new RequestRouter({
-    ...options,
     services: services as unknown as Services,
+    ...options,
     statistics: { add: () => {}, set: () => {} } as unknown as ThreadStatistics,
     leaderOf: () => undefined,
     replyBytesMax,
@@ -153,6 +158,49 @@ describe('a read whose replies have no room', () => {
     router.release(1_005);
     expect(await long).to.have.length(2_000);
   });
+});
+
+describe('a write whose reply has no room', () => {
+  afterEach(() => {
+    laterMs = 0;
+  });
+
+  it('keeps it within a bound, and frees it when it is sent, too late, or not wanted', async () => {
+    const { engine } = makeHarness();
+    const long = Buffer.alloc(Math.floor(engine.arena.options.budgetBytes / 5), '+');
+    const executed = new WeakSet<object>();
+    const executor: Pick<RequestExecutor, 'execute'> = {
+      execute: (sent, requester) => {
+        const isNew = !executed.has(sent);
+        executed.add(sent);
+        requester.onAnswer(isNew ? 'executed' : 'session-ended', long);
+      },
+    };
+    const router = makeRouter({
+      ...{ executor: executor as RequestExecutor, network: undefined },
+      services: { ...services, engine } as unknown as Services,
+    });
+    const write = async (isGone = false): Promise<string> => {
+      const replies = await new Promise<Uint8Array>((onReplies) => {
+        router.send({ ...request, writes: true, isGone, onReplies });
+      });
+      router.release(replies.length);
+      return long.equals(replies) ? 'whole' : Buffer.from(replies).toString();
+    };
+    for (let round = 0; round < 8; round++) {
+      router.hold(1_000);
+      expect(await write(true)).to.equal('');
+      const late = write();
+      laterMs += 61_000;
+      expect(await late).to.match(/^-UNKNOWN .* no memory for its reply/);
+      const kept = write();
+      const further = write();
+      laterMs += 11_000;
+      expect(await further).to.match(/^-UNKNOWN .* no memory for its reply/);
+      router.release(1_000);
+      expect(await kept).to.equal('whole');
+    }
+  }).timeout(30_000);
 });
 
 describe('the replies that a node collects for a pipeline', () => {

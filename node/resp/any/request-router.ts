@@ -23,16 +23,10 @@ import { OneAtATime } from '../../runtime/one-at-a-time.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import { externalAddressesOf } from '../external-addresses.ts';
 import type { Services } from '../resp-context.ts';
+import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
 import { ReceiverCounts } from './receiver-counts.ts';
-import {
-  lostTwice,
-  mayCrash,
-  noRoomForReplies,
-  notServed,
-  outOfMemory,
-  unknownOutcome,
-} from './request-errors.ts';
+import { lostTwice, mayCrash, noRoomForReplies, notServed, outOfMemory } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
 import { repliesTooLong } from './too-long-replies.ts';
@@ -116,6 +110,7 @@ export class RequestRouter implements Forwarding {
   readonly longReplies = new OneAtATime();
   readonly #options: RouterOptions;
   readonly #sessions: Sessions;
+  readonly #kept: KeptReplies;
   /** Requests that other nodes execute, by their numbers. */
   readonly #sent = new Map<RequestConnection, Map<number, RoutedRequest>>();
   /** Unfinished reads of other nodes, by their numbers, and whether they are cancelled. */
@@ -133,6 +128,7 @@ export class RequestRouter implements Forwarding {
     this.#options = options;
     const { services, random } = options;
     this.services = services;
+    this.#kept = new KeptReplies(services.engine);
     this.#sessions = new Sessions({ nowMs: services.clock.nowMs, random });
   }
 
@@ -258,7 +254,8 @@ export class RequestRouter implements Forwarding {
       else if (this.#isOutdated(routed)) this.#giveUp(routed);
       else if (routed.replyBytes > 0 && !this.#hasRoom(routed.replyBytes, routed.request)) {
         this.#retry(routed);
-      } else this.#route(routed);
+      } else if (routed.kept === undefined) this.#route(routed);
+      else this.#end(routed, Buffer.from(routed.kept));
     }
   }
 
@@ -277,7 +274,7 @@ export class RequestRouter implements Forwarding {
         else this.#acceptReplies(routed, replies);
         return;
       case 'no-memory':
-        this.#fail(routed, routed.mayBeExecuted ? unknownOutcome : outOfMemory);
+        this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : outOfMemory);
         return;
       case 'fault':
         this.#fail(routed, mayCrash);
@@ -306,7 +303,8 @@ export class RequestRouter implements Forwarding {
     else if (collectedBytes > bytesMax) this.#fail(routed, repliesTooLong);
     else if (this.#hasRoom(replies.length, routed.request)) this.#end(routed, replies);
     else {
-      // The leader must repeat the replies later. It may have forgotten them, but not the writes.
+      if (writes) routed.kept = this.#kept.keepReplies(replies);
+      // Otherwise the leader must repeat the replies later. It may have forgotten them, but not the writes.
       routed.mayBeExecuted ||= writes;
       routed.replyBytes = replies.length;
       this.#retry(routed);
@@ -352,11 +350,12 @@ export class RequestRouter implements Forwarding {
   #retry(routed: RoutedRequest): void {
     const { clock, settings } = this.services;
     const { patiencePromises } = serverLimits;
-    const { forwardPatiencePromises, forwardPatienceMsMin } = forwardingLimits;
+    const { forwardPatiencePromises, forwardPatienceMsMin, keptRepliesMs } = forwardingLimits;
     const promiseMs = settings().promiseMilliseconds;
+    const leastMs = routed.kept === undefined ? forwardPatienceMsMin : keptRepliesMs;
     const patienceMs = this.#isDraining
       ? promiseMs * patiencePromises
-      : Math.max(forwardPatienceMsMin, promiseMs * forwardPatiencePromises);
+      : Math.max(leastMs, promiseMs * forwardPatiencePromises);
     if (routed.isGone) this.#end(routed, nothing);
     else if (clock.monotonicMs() - routed.sinceMs < patienceMs) this.#wait(routed);
     else this.#giveUp(routed);
@@ -366,14 +365,14 @@ export class RequestRouter implements Forwarding {
     // Long replies must not get -CLUSTERDOWN, because it counts as a redirect. The reads would be sent again
     // one by one, and the leader would copy each reply.
     const refusal = routed.replyBytes > 0 ? noRoomForReplies : notServed;
-    this.#fail(routed, routed.mayBeExecuted ? unknownOutcome : refusal);
+    this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : refusal);
   }
 
   /** If the writes certainly did not happen, another session can execute them. */
   #handleEndedSession(routed: RoutedRequest): void {
     const { session } = routed;
     if (routed.mayBeExecuted || session === undefined) {
-      this.#fail(routed, unknownOutcome);
+      this.#fail(routed, routed.unknownOutcome);
       return;
     }
     session.releaseNumber(routed.number);
@@ -389,7 +388,8 @@ export class RequestRouter implements Forwarding {
   }
 
   #end(routed: RoutedRequest, replies: Uint8Array, isFinal = false): void {
-    const { session, request } = routed;
+    const { session, request, kept } = routed;
+    if (kept !== undefined) this.#kept.freeReplies(kept);
     if (session !== undefined) {
       session.isKnownToNodes = true;
       session.releaseNumber(routed.number);

@@ -6,6 +6,7 @@ import type {
   ForwardedRequest,
 } from '../../replication/peers/forwarded-messages.ts';
 import { replyEnd } from './reply-end.ts';
+import { repliesLost, unknownOutcome } from './request-errors.ts';
 import type { Requester } from './request-executor.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
 
@@ -32,6 +33,8 @@ export class RoutedRequest implements ForwardedRequest, Requester {
   mayBeExecuted = false;
   /** Length of replies that had no room. Requesting them again without room would only keep the leader busy. */
   replyBytes = 0;
+  /** These replies, if the request writes. Then it isn't sent again. */
+  kept: Uint8Array | undefined;
   /** The first node whose connection ended before its answer. */
   lostAt: string | undefined;
   readonly #router: RequestRouter;
@@ -73,6 +76,11 @@ export class RoutedRequest implements ForwardedRequest, Requester {
 
   get isGone(): boolean {
     return this.request.isGone;
+  }
+
+  /** The error if the writes may have happened. */
+  get unknownOutcome(): Buffer {
+    return this.replyBytes > 0 ? repliesLost : unknownOutcome;
   }
 
   /** Only single reads and transactions are repeated here. The sender separates the reads of a longer request. */
