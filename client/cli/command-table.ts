@@ -56,6 +56,7 @@ export function help(program: string): string {
   ]);
   return [
     `Usage: ${program} COMMAND [ARGUMENTS]`,
+    `       ${program} --version`,
     '',
     'Commands:',
     ...columns(commands),

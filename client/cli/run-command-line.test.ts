@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { keyToShard, keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import manifest from '../package.json' with { type: 'json' };
 import { type FakeCluster, startFakeCluster } from '../testing/fake-grpc-cluster.ts';
 import { allOptions, commandTable } from './command-table.ts';
 import { exitCodes, exitMeanings } from './exit-codes.ts';
@@ -316,6 +317,19 @@ describe('rdb', () => {
       expect((await rdb(['help'], { program: 'kubectl rdb' })).out).to.contain(
         'Usage: kubectl rdb COMMAND',
       );
+    });
+
+    it('prints its version without a cluster', async () => {
+      const ran = await rdb(['--version'], { environment: { RDB_ADDRESSES: '127.0.0.1:1' } });
+      expect(ran).to.deep.equal({ code: 0, out: `rdb ${manifest.version}\n`, err: '' });
+      expect((await rdb(['--help'])).out).to.contain('rdb --version');
+    });
+
+    it('never prints its version instead of running a command', async () => {
+      const mistyped = await rdb(['set', 'option', '1', '--version', '7']);
+      expect(mistyped).to.include({ code: exitCodes.usage, out: '' });
+      await rdb(['set', 'option', '--', '--version']);
+      expect((await rdb(['get', 'option'])).out).to.equal('--version\n');
     });
 
     it('accepts options before and after the command', async () => {

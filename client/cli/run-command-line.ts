@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream';
 import { formatAddress } from '../addresses.ts';
 import { timeoutMsDefault } from '../limits.ts';
 import { chooseAccess, parseTarget } from '../login.ts';
+import manifest from '../package.json' with { type: 'json' };
 import { type Client, type ConnectOptions, connect } from '../rdb-client.ts';
 import { RdbError } from '../rdb-error.ts';
 import { findCommand, type Parsed, parseArguments, timeoutRange, UsageError } from './arguments.ts';
@@ -60,6 +61,10 @@ export async function runCommandLine(process: Process): Promise<number> {
   if (name === 'help' || (name === undefined && (wantsHelp || args.length === 0))) {
     plain.line(help(process.program));
     return wantsHelp ? exitCodes.ok : exitCodes.usage;
+  }
+  if (name === undefined && args.includes('--version')) {
+    plain.line(`rdb ${manifest.version}`);
+    return exitCodes.ok;
   }
   const command =
     name !== undefined && Object.hasOwn(commandTable, name) ? commandTable[name] : undefined;

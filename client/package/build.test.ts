@@ -89,6 +89,7 @@ describe('the npm package of the client', function () {
 
   it('has the command line tool', async () => {
     expect(await run('npx', 'rdb', '--help')).to.match(/^Usage: rdb COMMAND/);
+    expect(await run('npx', 'rdb', '--version')).to.match(/^rdb \d+\.\d+\.\d+/);
   });
 });
 
