@@ -15,6 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { allocatorSettings } from '@r-db/node/dev/supervised-node.ts';
+import { parse } from 'yaml';
 import { hashOf } from '../cluster/build.ts';
 import type { Image } from '../cluster/images.ts';
 import type { Layout } from '../cluster/layout.ts';
@@ -35,10 +36,12 @@ export const productConfiguration = {
   },
 } as const;
 
-/** Returns `rdb.dev/r-db:<version>`. */
+/** Returns the name of the image that the chart installs by default, with its tag. */
 export function productName(checkout: string): string {
   const text = readFileSync(join(checkout, 'package.json'), 'utf8');
-  return `rdb.dev/r-db:${(JSON.parse(text) as { version: string }).version}`;
+  const values = readFileSync(join(checkout, 'charts', 'rdb', 'values.yaml'), 'utf8');
+  const { image } = parse(values) as { image: { repository: string } };
+  return `${image.repository}:${(JSON.parse(text) as { version: string }).version}`;
 }
 
 export interface ProductImage extends Image {

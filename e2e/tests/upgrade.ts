@@ -77,7 +77,7 @@ describe('an upgrade from version 0.1', function () {
     const [acceptance = ''] = /rdb\.dev\/accept-data-loss=\w+/.exec(await untilAsked()) ?? [];
     await kubectl('annotate', 'rdb', '-n', namespace, 'demo', acceptance);
     await wait(
-      `jsonpath={.status.version}=${image.split(':')[1]}`,
+      `jsonpath={.status.version}=${image.split(':').at(-1)}`,
       240,
       '-n',
       namespace,
