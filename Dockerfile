@@ -1,8 +1,8 @@
 # The image of operator, node and the command line tool rdb, for every architecture that the public Node.js image has:
 #   npm ci && npm run image -- --bundles build/image
 #   docker buildx build --platform linux/amd64,linux/arm64 -t rdb.dev/r-db:VERSION .
-# The bundles are the same for all architectures. `npm run image` alone makes the same image for this
-# machine's, without Docker; a test compares the two.
+# The bundles are the same for all architectures. `npm run image` alone makes a smaller image for this
+# machine's, without Docker; a test compares the settings of the two.
 # The digest is that of the list for all architectures. `docker buildx imagetools inspect node:VERSION-bookworm-slim` prints a newer one.
 ARG BASE=node:24.21.0-bookworm-slim@sha256:0e0ff40c39bc087845bfb27465a0df4ea419520094bc35842ff83dd8cbe6f9b6
 FROM ${BASE}

@@ -11,7 +11,7 @@ const usage = `Usage: npm run image [-- OPTIONS]
 Makes the image of operator and node as an archive for "docker load", "ctr images import" and the like,
 for this machine's architecture, and prints where it is.
   --output FILE      there, instead of in the cache; the list of its contents (SBOM) is put beside it
-  --bundles FOLDER   no archive: only what the Dockerfile copies (build/image)
+  --bundles FOLDER   no archive: only what the Dockerfile copies (build/image); first deletes all of FOLDER
 `;
 
 try {
