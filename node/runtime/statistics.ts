@@ -258,6 +258,7 @@ export class ProcessStatistics {
     return commands.reduce((sum, _, command) => sum + this.command(command).calls, 0);
   }
 
+  /** Excludes the errors of the engine, which `engine.errorStatistics()` returns. */
   errorsOf(code: number): number {
     return this.rows.reduce((total, row) => total + row.errorsOf(code), 0);
   }
