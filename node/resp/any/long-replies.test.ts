@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { limits } from '../../replication/core/limits.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny, withNodes } from '../../server/testing/serve-any.ts';
@@ -58,21 +59,21 @@ describe('the replies to a request', () => {
   it('reach a worker that has removed an element while another client had their room', async function () {
     this.timeout(60_000);
     const bounds = { inputBytes: 2 ** 24, outputBytes: 2 ** 21 };
-    await using served = await serveAny(2, { shards: 2, bounds });
+    await using served = await serveAny(2, { shards: 2, bounds, sessionBounds: limits });
     for (const port of served.ports) {
       await using stuck = await RawClient.connect(port);
       await using worker = await RawClient.connect(port);
       await using client = await RawClient.connect(port);
       await client.expect(['SETRANGE', 'a', '15999999', 'x'], ':16000000\r\n');
-      await client.expect(['RPUSH', 'jobs', value], ':1\r\n');
+      await client.expect(['RPUSH', '{a}jobs', value], ':1\r\n');
       stuck.socket.pause();
       stuck.command('GET', 'a');
       while (stuck.socket.readableLength === 0) await nextTurn();
-      worker.command('BRPOP', 'jobs', '0');
-      while ((await runCommand(client, 'LLEN', 'jobs')) !== 0) await nextTurn();
+      worker.command('BRPOP', '{a}jobs', '0');
+      while ((await runCommand(client, 'LLEN', '{a}jobs')) !== 0) await nextTurn();
       stuck.socket.destroy();
       expect(await worker.line()).to.equal('*2');
-      expect([await readReply(worker), await readReply(worker)]).to.deep.equal(['jobs', value]);
+      expect([await readReply(worker), await readReply(worker)]).to.deep.equal(['{a}jobs', value]);
     }
   });
 
