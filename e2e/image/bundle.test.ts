@@ -1,4 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  mkdtempDisposableSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'chai';
@@ -59,6 +66,21 @@ describe('the command line tool in the image', function () {
     expect(environment.PATH.split(':')).to.include(app);
     expect(statSync(join(folder, 'rdb')).mode & 0o111).to.equal(0o111);
     expect(readFileSync(join(folder, 'rdb'), 'utf8')).to.match(/^#!\/usr\/local\/bin\/node\n/);
+  });
+
+  it('comes with the licences of its code', () => {
+    const text = readFileSync(join(folder, 'LICENSES'), 'utf8');
+    expect(text).to.match(/^# r_db: Apache-2.0\s+Apache License/);
+    expect(text).to.match(/^# @grpc\/grpc-js@\S+: Apache-2.0\s+Apache License/m);
+  });
+
+  it('never replaces a folder with other files', async () => {
+    using other = mkdtempDisposableSync(join(tmpdir(), 'rdb-bundle-test-'));
+    writeFileSync(join(other.path, 'mine'), 'kept');
+    const main = join(import.meta.dirname, 'main.ts');
+    const { stderr } = await tryCommand([process.execPath, main, '--bundles', other.path]);
+    expect(stderr).to.contain('has other files than bundles');
+    expect(readFileSync(join(other.path, 'mine'), 'utf8')).to.equal('kept');
   });
 
   it('prints its help and keeps its exit codes', async () => {

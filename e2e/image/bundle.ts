@@ -6,7 +6,7 @@
  * a worker thread), it becomes a bundle of its own. Other files (engine.wasm) are copied. All are
  * in one folder, so their names must differ.
  */
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type BuildFailure, build, type Plugin } from 'esbuild';
 import { ClusterError } from '../cluster/errors.ts';
@@ -26,6 +26,8 @@ export const programs: Readonly<Record<string, string>> = {
  * names its interpreter. It has no file extension, and Node.js reads such a file as CommonJS.
  */
 const command = { name: 'rdb', text: `#!${nodePath}\nimport('./cli.mjs');\n` } as const;
+
+const licencesName = 'LICENSES';
 
 /** Without these files the programs would fail only when they run. */
 const needed = ['engine.wasm', 'engine-wide.wasm', 'data-thread-worker.mjs'];
@@ -73,21 +75,33 @@ export async function bundle(
     else cpSync(path, join(folder, name), { recursive: true });
     return name;
   };
-  const packages = new Set<string>();
+  const directories = new Map<string, string>();
   for (let path = pending.shift(); path !== undefined; path = pending.shift()) {
     const inputs = await bundleOne(path, join(folder, names.get(path) ?? ''), checkout, refer);
     for (const input of inputs) {
       const [directory] = /^.*\/node_modules\/(@[^/]+\/)?[^/]+(?=\/)/.exec(input) ?? [];
-      if (directory !== undefined) packages.add(packageIn(directory));
+      if (directory !== undefined) directories.set(packageIn(directory), directory);
     }
   }
   writeFileSync(join(folder, command.name), command.text, { mode: 0o755 });
-  const files = [...names.values(), command.name].sort();
+  writeFileSync(join(folder, licencesName), joinLicences([['r_db', checkout], ...directories]));
+  const files = [...names.values(), command.name, licencesName].sort();
   const missing = needed.filter((name) => !files.includes(name));
   if (missing.length > 0) {
     throw new ClusterError(`the image would lack ${missing.join(', ')}: run "npm run build" first`);
   }
-  return { files, packages };
+  return { files, packages: new Set(directories.keys()) };
+}
+
+/** Most licences require their text in each copy of the code. Some packages only name theirs. */
+function joinLicences(directories: readonly (readonly [string, string])[]): string {
+  const sections = directories.map(([name, directory]) => {
+    const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
+    const { license } = JSON.parse(read('package.json')) as { license?: string };
+    const files = readdirSync(directory).filter((file) => /^(licen[cs]e|notice)\b/i.test(file));
+    return [`# ${name}: ${license ?? 'see below'}`, ...files.sort().map(read)].join('\n\n');
+  });
+  return sections.join('\n\n');
 }
 
 /** Replaces every reference in a source by the result of `refer`. Undefined keeps the reference. */

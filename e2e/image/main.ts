@@ -1,5 +1,5 @@
 /** `npm run image`: makes the archive of the image and prints its path. */
-import { mkdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ClusterError } from '../cluster/errors.ts';
@@ -11,7 +11,7 @@ const usage = `Usage: npm run image [-- OPTIONS]
 Makes the image of operator and node as an archive for "docker load", "ctr images import" and the like,
 for this machine's architecture, and prints where it is.
   --output FILE      there, instead of in the cache; the list of its contents (SBOM) is put beside it
-  --bundles FOLDER   no archive: only what the Dockerfile copies (build/image); first deletes all of FOLDER
+  --bundles FOLDER   no archive: only what the Dockerfile copies (build/image); replaces earlier bundles
 `;
 
 try {
@@ -45,6 +45,10 @@ try {
 }
 
 async function writeBundles(checkout: string, folder: string): Promise<void> {
+  const present = existsSync(folder) ? readdirSync(folder) : [];
+  if (present.length > 0 && !present.includes('rdb.mjs')) {
+    throw new ClusterError(`${folder} has other files than bundles: name an empty or new folder`);
+  }
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const { files } = await bundle(checkout, folder);
