@@ -119,7 +119,7 @@ spec:
                 cutOver:
                   description: >-
                     The cluster takes over as soon as it has all changes. The server then accepts no writes for ten
-                    minutes. Until this is true, the import follows the server.
+                    minutes. Until this is true, the import follows the server. If Sentinels watch it, first raise their down-after-milliseconds.
                   type: boolean
                   default: false
             status:

@@ -129,7 +129,17 @@ async function readIssuer(file: string | undefined): Promise<TlsOptions> {
   }
 }
 
+function warnOfSentinels(output: Output, sources: ImportReport['sources']): void {
+  for (const { name } of sources.filter(({ hasSentinels }) => hasSentinels)) {
+    output.error(
+      `${name}: its Sentinels can take the pause for a failure, and promote a replica that accepts writes: ` +
+        `send each of them SENTINEL SET <master> down-after-milliseconds ${2 * pauseMs}`,
+    );
+  }
+}
+
 function showProgress(output: Output, { keys, sources }: ImportReport): void {
+  warnOfSentinels(output, sources);
   const following = sources.filter(({ lagBytes }) => lagBytes !== undefined);
   if (following.length === 0) output.error(`${keys} keys`);
   for (const { name, phase, commands, lagBytes } of following) {
@@ -180,6 +190,7 @@ function showReport(output: Output, report: ImportReport, ms: number): void {
     output.value({ keys, expiredKeys, seconds: ms / 1000, sources, problems: shown });
     return;
   }
+  warnOfSentinels(output, sources);
   output.line(`${keys} keys imported`);
   if (expiredKeys > 0) output.line(`${expiredKeys} keys had expired`);
   for (const { name, phase, commands, comparedKeys, warning } of sources) {

@@ -41,6 +41,7 @@ export async function followServer(
   await using link = opened;
   await using source = await RedisConnection.open(address, options);
   const progress = report.addSource(source.name);
+  progress.hasSentinels = await hasSentinels(source);
   const expiring = new ExpiringKeys();
   await link.copyAll((reader) => importKeys(reader, { ...options, name: source.name, expiring }));
   await using cluster = await writer.connectAgain();
@@ -57,6 +58,17 @@ export async function followServer(
     isEnding.abort();
     // The end of the connections ends all three.
     for (const work of [measuring, takingOver]) work.catch(() => undefined);
+  }
+}
+
+/** Each Sentinel subscribes to this channel. Returns false if the user can't ask for that. */
+async function hasSentinels(source: RedisConnection): Promise<boolean> {
+  try {
+    const reply = await source.call('PUBSUB', 'NUMSUB', '__sentinel__:hello');
+    return Array.isArray(reply) && Number(reply[1]) > 0;
+  } catch (error) {
+    if (!(error instanceof ReplyError)) throw error;
+    return false;
   }
 }
 

@@ -21,6 +21,8 @@ export interface SourceProgress {
   comparedKeys: number;
   /** What the import can't guarantee for this source. */
   warning?: string;
+  /** Sentinels watch this source, and can replace it during its pause. */
+  hasSentinels?: boolean;
 }
 
 export class ImportReport {

@@ -88,6 +88,22 @@ describe('rdb import of a live server', function () {
     await expectChanges();
   });
 
+  it('warns that Sentinels can end the pause, if the source shows that it has some', async () => {
+    for (const [reply, warns] of [
+      ['*2\r\n+channel\r\n:3\r\n', true],
+      ['*2\r\n+channel\r\n:0\r\n', false],
+      ['-NOPERM no permissions\r\n', false],
+    ] as const) {
+      await using source = await FakeSource.start({
+        ...{ file, commands: changes },
+        answer: ([name = '']) => (name === 'PUBSUB' ? reply : answers[name]),
+      });
+      const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+      expect(ran.err.includes('down-after-milliseconds'), reply).to.equal(warns);
+      await expectChanges();
+    }
+  });
+
   it('continues behind the last command after the connection broke', async () => {
     await using source = await FakeSource.start({
       ...{ file, commands: changes, breakAfter: 100 },

@@ -11,7 +11,7 @@ export const importReasons = {
     ImportComplete: {
       status: true,
       meaning:
-        'The cluster has all data. A live server accepts no writes for ten minutes, so connect all clients to the cluster now.',
+        'The cluster has all data. A live server accepts no writes for ten minutes, so connect all clients to the cluster now. Sentinels can end this pause by a failover.',
       action: nothing,
     },
     Waiting: {
