@@ -36,7 +36,7 @@ export const usage = `npm start -- [options]: a cluster of r_db on this machine,
 
   --nodes N        processes, 1 to ${limits.nodesMax} (3)
   --port P         RESP port of the first node (${defaultPort}); the others follow, gRPC is at P + 1000,
-                   peers at P + 2000, metrics at P + 2742
+                   peers at P + 2000, metrics at P + 2742, cluster clients at P + 3000
   --shards N       1 to 1024 (${shardsDefault})
   --threads N      data threads of each node, 1 to 64 (1)
   --replication-factor N   copies of every shard, 1 to 5 (3, or as many as there are nodes)
