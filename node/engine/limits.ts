@@ -206,7 +206,7 @@ export const engineLimits = {
    * in which the thread does nothing else.
    */
   listedElementsMax: 65_536,
-  /** The length of all these elements. Copying them takes up to 4 ms. */
+  /** The length of all these elements. Copying them takes up to 4 ms. XREAD and its relatives end their reply here. */
   listedBytesMax: 16_777_216,
   /**
    * Pages of a hash or set that HGETALL, HKEYS, HVALS and SMEMBERS send, in several steps. At first, one step pins all of

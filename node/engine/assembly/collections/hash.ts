@@ -1,5 +1,5 @@
 /** The commands for hashes. An element consists of a field and its value. hash-numbers.ts changes numbers. */
-import { CMD_HMSET } from '../generated/constants';
+import { CMD_HMSET, LISTED_BYTES_MAX } from '../generated/constants';
 import { failArity, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
 import { otherScratch, Thread } from '../arena-layout';
@@ -21,6 +21,7 @@ import {
 } from './collection-access';
 import {
   beginReply,
+  countRefusedReply,
   replyArrayHeader,
   replyBytesOfAll,
   replyBytesOfItem,
@@ -202,7 +203,7 @@ export function replyFields(thread: Thread, target: Target, first: u32, deletes:
   }
   const isFound = findEntries(thread, table, target, WIDTH);
   hideGone(thread, target, table);
-  const room = isFound ? beginReply(thread, bytesOfFields(thread, table, fields, first)) : failOutOfMemory(thread);
+  const room = isFound ? beginValues(thread, bytesOfFields(thread, table, fields, first), deletes) : failOutOfMemory(thread);
   if (room == PROCEED) {
     replyArrayHeader(thread, thread.argc - first);
     let field = fields;
@@ -217,6 +218,13 @@ export function replyFields(thread: Thread, target: Target, first: u32, deletes:
   freeTable(thread, table);
   freeItems(thread, fields);
   return room;
+}
+
+/** Makes room for values. Deleted ones have a bound, because they would be lost if the port `any` refused the reply. */
+function beginValues(thread: Thread, bytes: u64, deletes: bool): i32 {
+  if (!deletes || bytes <= LISTED_BYTES_MAX) return beginReply(thread, bytes);
+  countRefusedReply(thread, thread.argc, bytes);
+  return failLongList(thread);
 }
 
 /** Returns how many bytes the reply can have. A field can be requested several times. */

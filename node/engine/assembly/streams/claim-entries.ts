@@ -18,7 +18,6 @@ import {
   MESSAGE_QUOTE_END_LENGTH,
   MESSAGE_SYNTAX,
   MESSAGE_SYNTAX_LENGTH,
-  STREAM_REPLY_ITEMS_MAX,
   WORD_COUNT,
   WORD_FORCE,
   WORD_IDLE,
@@ -56,7 +55,7 @@ import { beginChange } from './store-stream';
 import { cursorOf, idAt, openCursor, optionsOf, seekExact, seekPlace } from './stream-entries';
 import { Consumer, failNoGroup, findGroup, Pending, PENDING_BYTES, pendingAt, replyShown, seekPending } from './stream-groups';
 import { failStreamId, isLower, parseId, parseRangeId, replyId, setId } from './stream-id';
-import { beginMeasure, measureEntry, measureOf, replyEntry } from './stream-reply';
+import { beginMeasure, isReplyFull, measureEntry, measureOf, replyEntry } from './stream-reply';
 
 /** An ID in a reply. */
 const ID_REPLY_BYTES: u32 = 64;
@@ -194,7 +193,7 @@ function replyClaimed(thread: Thread, target: Target, consumer: Consumer, list: 
     if (changetype<usize>(pending) == 0) continue;
     if (!seekExact(cursor, id.ms, id.seq)) {
       removePending(pending);
-    } else if (measure.items < STREAM_REPLY_ITEMS_MAX && claim(thread, pending, consumer)) {
+    } else if (!isReplyFull(measure) && claim(thread, pending, consumer)) {
       store<u32>(list + (<usize>count << 2), index);
       count++;
       if (options.onlyIds) measure.bytes += ID_REPLY_BYTES;
@@ -277,7 +276,7 @@ function claimFrom(thread: Thread, target: Target, most: i64, size: u32): i32 {
   let deletions: u32 = 0;
   let index = seekPending(list, group.pending, from.ms, from.seq);
   const end = <u32>min<u64>(<u64>index + <u64>most * 10, group.pending);
-  for (; index < end && <i64>(claims + deletions) < most && measure.items < STREAM_REPLY_ITEMS_MAX; index++) {
+  for (; index < end && <i64>(claims + deletions) < most && !isReplyFull(measure); index++) {
     const pending = pendingAt(list, index);
     if (!seekExact(cursor, pending.ms, pending.seq)) {
       removePending(pending);

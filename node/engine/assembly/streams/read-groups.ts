@@ -19,7 +19,6 @@ import {
   MESSAGE_REPEATED_STREAM,
   MESSAGE_REPEATED_STREAM_LENGTH,
   READ_GROUPS_BYTES_MAX,
-  STREAM_REPLY_ITEMS_MAX,
 } from '../generated/constants';
 import { numberScratch, Thread } from '../arena-layout';
 import { mayWait, waitForElements } from '../collections/blocking';
@@ -71,7 +70,7 @@ import {
   seekPending,
 } from './stream-groups';
 import { failStreamId, increaseId, isLetter, parseId, replyId, setId, StreamId } from './stream-id';
-import { abandonMeasure, beginMeasure, measureEntry, measureOf, measureRange, replyEntry } from './stream-reply';
+import { abandonMeasure, beginMeasure, isReplyFull, measureEntry, measureNext, measureOf, replyEntry } from './stream-reply';
 
 const DOLLAR: u32 = 36;
 const GREATER: u32 = 62;
@@ -203,10 +202,8 @@ function measureStream(thread: Thread, shard: Shard, cell: Cell, index: u32): i3
   openCursor(cursor, target);
   if (!hasMore) return PROCEED;
   if (isNews) {
-    const last = idAt(thread, 1);
-    setId(last, u64.MAX_VALUE, u64.MAX_VALUE);
     seekFrom(cursor, from.ms, from.seq);
-    measureRange(measure, cursor, last, options.most, false);
+    measureNext(measure, cursor, options.most);
   } else {
     measureHistory(thread, group, from);
   }
@@ -233,7 +230,7 @@ function measureHistory(thread: Thread, group: Group, from: StreamId): void {
   for (let index = seekPending(list, group.pending, from.ms, from.seq); index < group.pending; index++) {
     const pending = pendingAt(list, index);
     if (pending.consumer != consumer.number) continue;
-    if (measure.entries == options.most || measure.items >= STREAM_REPLY_ITEMS_MAX) return;
+    if (measure.entries == options.most || isReplyFull(measure)) return;
     measure.entries++;
     if (seekExact(cursor, pending.ms, pending.seq)) {
       measureEntry(measure, cursor);

@@ -57,7 +57,7 @@ import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
 import { cursorOf, headAt, idAt, openCursor, openRoot, optionsOf, seekFrom, seekLast } from './stream-entries';
 import { decreaseId, failStreamId, ID_TEXT_BYTES, increaseId, isLetter, parseId, setId, StreamId, writeId } from './stream-id';
-import { abandonMeasure, beginMeasure, measureOf, measureRange, replyEntries } from './stream-reply';
+import { abandonMeasure, beginMeasure, measureNext, measureOf, replyEntries } from './stream-reply';
 
 const DOLLAR: u32 = 36;
 const PLUS: u32 = 43;
@@ -179,7 +179,6 @@ function findNewEntries(thread: Thread, shard: Shard, side: Side, index: u32): i
   const measure = measureOf(thread);
   const cursor = cursorOf(thread);
   const from = idAt(thread, 0);
-  const last = idAt(thread, 1);
   if (!openStream(thread, shard, side, index)) {
     if (!options.isWaiting) return refuseType(thread, shard);
     // As in Redis, the client continues to wait for a stream.
@@ -190,9 +189,8 @@ function findNewEntries(thread: Thread, shard: Shard, side: Side, index: u32): i
   const known = index + options.streams;
   if (isLetter(thread, known, GREATER)) return fail(thread, MESSAGE_NEW_ENTRIES_ID, MESSAGE_NEW_ENTRIES_ID_LENGTH);
   if (!findKnownId(thread, known, from)) return failStreamId(thread);
-  setId(last, u64.MAX_VALUE, u64.MAX_VALUE);
   if (increaseId(from)) seekFrom(cursor, from.ms, from.seq);
-  measureRange(measure, cursor, last, options.most, false);
+  measureNext(measure, cursor, options.most);
   return PROCEED;
 }
 

@@ -1,5 +1,5 @@
 /** Replies with entries. A command first measures them, so that it changes nothing if the reply has no room. */
-import { STREAM_REPLY_ITEMS_MAX } from '../generated/constants';
+import { LISTED_BYTES_MAX, STREAM_REPLY_ITEMS_MAX } from '../generated/constants';
 import { otherScratch, Thread } from '../arena-layout';
 import { replyArrayHeader, replyBytesOfItem, replyItem } from '../collections/collection-reply';
 import { itemEnd } from '../collections/page';
@@ -13,6 +13,8 @@ const ENTRY_REPLY_BYTES: u32 = 80;
 @unmanaged
 export class Measure {
   bytes: u64;
+  /** The part of these bytes that belongs to entries. It is the same in each pass of a command. */
+  entryBytes: u64;
   /** Fields, values and IDs of all entries. */
   items: u32;
   /** Entries of the last range. */
@@ -44,7 +46,26 @@ export function measureEntry(measure: Measure, cursor: EntryCursor): void {
     items++;
   }
   measure.bytes += bytes;
+  measure.entryBytes += bytes;
   measure.items += items;
+}
+
+/**
+ * Whether a command that can return fewer entries must end its reply. The port `any` would refuse a much longer reply,
+ * although its entries already count as delivered.
+ */
+export function isReplyFull(measure: Measure): bool {
+  return measure.items >= STREAM_REPLY_ITEMS_MAX || measure.entryBytes >= LISTED_BYTES_MAX;
+}
+
+/** Adds up to `most` entries from the cursor on, until the reply is full. */
+export function measureNext(measure: Measure, cursor: EntryCursor, most: u64): void {
+  measure.entries = 0;
+  while (cursor.at != 0 && measure.entries < most && !isReplyFull(measure)) {
+    measureEntry(measure, cursor);
+    measure.entries++;
+    moveNext(cursor);
+  }
 }
 
 /** Adds up to `most` entries from the cursor to `last`, which has the lowest ID if `isBackward`. */
