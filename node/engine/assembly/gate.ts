@@ -6,7 +6,7 @@
  * call the same functions.
  *
  * A read asks twice: it calls `admitRead` before it looks, and `mayAnswer` before its reply is
- * valid.
+ * valid. `startRead` also calls `mayAnswer` at once, which covers the errors of all Redis commands.
  *
  * The gate doesn't check memory, because a write knows its size only when it makes its record.
  * `mayTakeMemory` decides it then (commands/write.ts).

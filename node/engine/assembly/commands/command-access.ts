@@ -158,10 +158,19 @@ export function failCrossSlot(thread: Thread): i32 {
   return fail(thread, MESSAGE_CROSS_SLOT, MESSAGE_CROSS_SLOT_LENGTH);
 }
 
-/** Asks the gate whether a command can read the shard. If not, writes the reply. */
+/**
+ * Asks the gate whether a command can read the shard. If not, writes the reply. Without a promise, the command parks
+ * before it looks. So not even an error can depend on stale data.
+ */
+export function startRead(thread: Thread, shard: Shard): i32 {
+  const started = startWithoutPromise(thread, shard);
+  return started != PROCEED || mayAnswer(thread, shard) ? started : parkRead(thread, shard);
+}
+
+/** As `startRead`, for GET, which checks the promise only before its reply, and for SPUBLISH, which reads no data. */
 // @ts-ignore: decorator
 @inline
-export function startRead(thread: Thread, shard: Shard): i32 {
+export function startWithoutPromise(thread: Thread, shard: Shard): i32 {
   const reason = admitRead(thread, shard, connectionOf(thread).readOnly != 0);
   if (reason != MAY_RUN) return refuseCommand(thread, shard, reason);
   countOperation(thread, shard);

@@ -7,7 +7,7 @@ import { Thread } from '../arena-layout';
 import { keepMessage } from '../env';
 import { replyInteger } from '../resp/write-reply';
 import { shardOfCell } from '../twin/cell';
-import { cellOfArgument, countValueWork, fail, PROCEED, startRead } from './command-access';
+import { cellOfArgument, countValueWork, fail, PROCEED, startWithoutPromise } from './command-access';
 import { argumentLength } from './names';
 
 export function publishMessage(thread: Thread): i32 {
@@ -25,7 +25,7 @@ export function ignoresChannelSlot(thread: Thread): bool {
 /** The leader of the channel's slot publishes the message. */
 export function publishSharded(thread: Thread): i32 {
   if (thread.transaction != 0 && ignoresChannelSlot(thread)) return keep(thread, true);
-  const started = startRead(thread, shardOfCell(cellOfArgument(thread, 1)));
+  const started = startWithoutPromise(thread, shardOfCell(cellOfArgument(thread, 1)));
   return started == PROCEED ? keep(thread, true) : started;
 }
 

@@ -43,6 +43,7 @@ import {
   sameSlot,
   sideToRead,
   startRead,
+  startWithoutPromise,
   startWrite,
   valueHasRoom,
 } from './command-access';
@@ -55,7 +56,7 @@ import { recordIn } from '../twin/hash-table';
 export function get(thread: Thread): i32 {
   const cell = cellOfArgument(thread, 1);
   const shard = shardOfCell(cell);
-  const started = startRead(thread, shard);
+  const started = startWithoutPromise(thread, shard);
   if (started != PROCEED) return started;
   const record = lookUpKey(thread, shard, cell);
   let out = thread.out;

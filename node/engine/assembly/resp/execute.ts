@@ -29,6 +29,7 @@ import {
   NAME_SET,
   OUTPUT_WINDOW_BYTES,
   PARK_BUSY,
+  PARK_NOT_SERVING,
   STOP_CALL,
   STOP_DONE,
   STOP_INCOMPLETE,
@@ -184,6 +185,8 @@ function waitForShard(thread: Thread): bool {
   // Request the wake-up first, then try once more. So a change in between isn't missed.
   if (thread.armed == thread.shardAddress) return false;
   thread.armed = thread.shardAddress;
+  // Otherwise the work of the first try could end each call before the second one, and the command would never park.
+  if (thread.reason == PARK_NOT_SERVING && thread.position == thread.base) thread.work = 0;
   thread.seen = awaitShard(shard, thread.reason == PARK_BUSY);
   return true;
 }
