@@ -31,6 +31,15 @@ describe('events of keys', () => {
     expect(takeChanges(harness)).to.deep.equal([]);
   });
 
+  it('of MSETEX are those of MSET if it keeps the expiry', () => {
+    const harness = makeHarness();
+    harness.engine.setEventMode('all');
+    for (const option of ['EX 9', 'KEEPTTL', 'EX 9']) {
+      run(harness, `MSETEX 1 a 1 ${option}`.split(' '));
+    }
+    expect(takeChanges(harness)).to.deep.equal(['MSETEX a 0', 'MSET a 0', 'MSETEX a 0']);
+  });
+
   it('of a replicated shard come with the commit, and never after a rollback', () => {
     const harness = makeHarness({ shards: 1 });
     const { engine, connection } = harness;

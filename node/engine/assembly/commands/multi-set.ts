@@ -1,5 +1,6 @@
 /** MSET, MSETNX, MSETEX (NX XX EX PX EXAT PXAT KEEPTTL). */
 import {
+  CMD_MSET,
   MESSAGE_KEY_COUNT,
   MESSAGE_KEY_COUNT_LENGTH,
   MESSAGE_SYNTAX,
@@ -90,7 +91,11 @@ export function multiSetExpiring(thread: Thread): i32 {
     expiryMs = expiryInArgument(thread, expiryArgument, options);
     if (expiryMs < 0) return REPLIED;
   }
-  return setPairs(thread, cell, 2, <u32>end, options, expiryMs);
+  // An expiry that stays has no event.
+  if (options & NO_NEW_EXPIRY) thread.changeKind = CMD_MSET;
+  const result = setPairs(thread, cell, 2, <u32>end, options, expiryMs);
+  thread.changeKind = 0;
+  return result;
 }
 
 /** Returns the number of keys in the first argument, or -1. */
