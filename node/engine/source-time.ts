@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const here = dirname(fileURLToPath(import.meta.url));
 
-/** Files next to `assembly/` from which the engine is compiled. */
+/** Files outside of `assembly/` from which the engine is compiled. */
 const tables = [
   'constants',
   'limits',
@@ -18,10 +18,12 @@ const tables = [
   'build',
   'wide-addresses',
   'address-check',
+  '../../proto/limits',
+  '../../proto/eviction-policies',
 ];
 
-/** Time of the last change of any source file, in milliseconds. */
-function newestSource(): number {
+/** Returns the paths of all sources of the engine. */
+export function listSources(): string[] {
   const assembly = join(here, 'assembly');
   const files = readdirSync(assembly, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !file.startsWith('generated'))
@@ -29,7 +31,12 @@ function newestSource(): number {
   for (const table of tables) files.push(join(here, `${table}.ts`));
   const rows = join(here, 'command-table');
   for (const file of readdirSync(rows)) files.push(join(rows, file));
-  return Math.max(...files.map((file) => statSync(file).mtimeMs));
+  return files;
+}
+
+/** Time of the last change of any source file, in milliseconds. */
+function newestSource(): number {
+  return Math.max(...listSources().map((file) => statSync(file).mtimeMs));
 }
 
 /** Returns true if this compiled module exists and is newer than all sources of the engine. */
