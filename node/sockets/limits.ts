@@ -18,4 +18,10 @@ export const limits = {
    * handshake takes about a millisecond. Longer: if all clients of a failed node arrive, others wait.
    */
   handshakeSliceMs: 2,
+  /**
+   * New keys and session tickets of one TLS connection in each period. A handshake has seven, and ordinary
+   * clients change their keys after millions of records. More: strangers can keep a thread busy without data.
+   */
+  tlsSecretsMax: 32,
+  tlsSecretsPeriodMs: 10_000,
 } as const;

@@ -5,6 +5,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
+import { guardTls } from './guard-tls.ts';
 import { limits } from './limits.ts';
 import { PacedTasks } from './paced-tasks.ts';
 
@@ -134,7 +135,7 @@ export class TlsAcceptor {
       }
       this.#pending.delete(name);
       socket.allowHalfOpen = pending.allowHalfOpen;
-      pending.listener.onAccepted(socket);
+      pending.listener.onAccepted(guardTls(socket));
     });
     server.on('tlsClientError', (_, socket) => socket.destroy());
     return server;

@@ -8,6 +8,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { PeerRefusal } from '@r-db/proto/generated/rdb/v1/peer.ts';
+import { guardTls } from '../../sockets/guard-tls.ts';
 import { type Certificates, TlsAcceptor } from '../../sockets/tls-acceptor.ts';
 import { Introduction, type IntroductionOptions } from './introduction.ts';
 import { limits } from './limits.ts';
@@ -56,7 +57,7 @@ export class TcpTransport implements PeerTransport {
     const start = (isSecure: boolean): Introduction =>
       this.#introduce({
         socket: isSecure
-          ? connectTls({ ...address, ...unchecked })
+          ? guardTls(connectTls({ ...address, ...unchecked }))
           : connect({ ...address, keepAlive: true }).pause(),
         dialed: node,
         patienceMs,

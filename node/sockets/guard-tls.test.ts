@@ -1,0 +1,75 @@
+import { createCipheriv, createHmac } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { makeAuthority } from '../server/testing/make-certificate.ts';
+import { limits } from './limits.ts';
+import { TlsAcceptor } from './tls-acceptor.ts';
+
+const certificates = { ...makeAuthority().issue('node'), authorities: undefined };
+
+describe('an accepted TLS connection', () => {
+  it('ends at an invalid record', async () => {
+    expect(await staysOpen(() => Buffer.alloc(100))).to.equal(false);
+  });
+
+  it('ends if the client changes its keys too often', async () => {
+    const count = limits.tlsSecretsMax + 1;
+    expect(await staysOpen((secret) => updateKeys(secret, count))).to.equal(false);
+  });
+
+  it('continues after some changes of keys', async () => {
+    expect(await staysOpen((secret) => updateKeys(secret, limits.tlsSecretsMax))).to.equal(true);
+  });
+});
+
+/** Sends raw bytes after a handshake. Returns whether the server's socket is open at its next event. */
+async function staysOpen(makeBytes: (secret: Buffer) => Buffer): Promise<boolean> {
+  const acceptor = new TlsAcceptor({ ...certificates, clients: 'None' });
+  const accepted = Promise.withResolvers<Socket>();
+  const { resolve: onAccepted, reject } = accepted;
+  await using server = createServer({ pauseOnConnect: true }, (socket) =>
+    acceptor.accept(socket, { onAccepted, onPlain: reject, onFailure: reject }),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const plain = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const wire = new Duplex({ read: () => {}, write: (bytes, _, done) => plain.write(bytes, done) });
+  plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
+  const ciphers = 'TLS_AES_128_GCM_SHA256';
+  const client = connectTls({ socket: wire, rejectUnauthorized: false, ciphers });
+  const secret = new Promise<Buffer>((resolve) => {
+    client.on('keylog', (line) => {
+      const [label, , hex = ''] = String(line).trim().split(' ');
+      if (label === 'CLIENT_TRAFFIC_SECRET_0') resolve(Buffer.from(hex, 'hex'));
+    });
+  });
+  client.on('error', () => {});
+  const socket = await accepted.promise;
+  plain.write(makeBytes(await secret));
+  await new Promise((resolve) => {
+    socket.on('data', resolve).on('error', resolve).on('close', resolve);
+  });
+  const isOpen = !socket.destroyed;
+  for (const end of [socket, client, plain]) end.destroy();
+  return isOpen;
+}
+
+/** Returns `count` records with the message KeyUpdate, and then one with data (RFC 8446). */
+function updateKeys(secret: Buffer, count: number): Buffer {
+  const content = Buffer.from(count === 0 ? 'data\x17' : '\x18\0\0\x01\0\x16');
+  const header = Buffer.from([0x17, 3, 3, 0, content.length + 16]);
+  const key = expandLabel(secret, 'key', 16);
+  const cipher = createCipheriv('aes-128-gcm', key, expandLabel(secret, 'iv', 12)).setAAD(header);
+  const parts: Buffer[] = [header, cipher.update(content), cipher.final(), cipher.getAuthTag()];
+  if (count > 0) parts.push(updateKeys(expandLabel(secret, 'traffic upd', 32), count - 1));
+  return Buffer.concat(parts);
+}
+
+function expandLabel(secret: Buffer, label: string, bytes: number): Buffer {
+  const name = Buffer.from(`tls13 ${label}`);
+  const info = Buffer.from([0, bytes, name.length, ...name, 0, 1]);
+  return createHmac('sha256', secret).update(info).digest().subarray(0, bytes);
+}

@@ -1,0 +1,22 @@
+/** Bounds the input of a TLS connection that never arrives as data, so that no other limit counts it. */
+import type { TLSSocket } from 'node:tls';
+import { limits } from './limits.ts';
+
+/** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
+export function guardTls(socket: TLSSocket): TLSSocket {
+  // After an invalid record, Node.js only emits an error. It continues to read, and keeps all bytes.
+  // It reports repeated requests for a second handshake of TLS 1.2 in the same way.
+  socket.on('error', () => socket.destroy());
+  let secrets = 0;
+  let periodEndMs = 0;
+  const countSecret = (): void => {
+    const nowMs = performance.now();
+    if (nowMs >= periodEndMs) {
+      periodEndMs = nowMs + limits.tlsSecretsPeriodMs;
+      secrets = 0;
+    }
+    if (++secrets > limits.tlsSecretsMax) socket.destroy();
+  };
+  // These events are the only signs of the messages KeyUpdate and NewSessionTicket of TLS 1.3.
+  return socket.on('keylog', countSecret).on('session', countSecret);
+}
