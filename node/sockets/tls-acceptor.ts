@@ -82,7 +82,10 @@ export class TlsAcceptor {
     socket.allowHalfOpen = false;
     socket.on('error', () => undefined);
     socket.once('close', () => {
-      if (this.#pending.delete(name)) listener.onFailure();
+      // A later connection from the same port can already have this name.
+      if (this.#pending.get(name) !== pending) return;
+      this.#pending.delete(name);
+      listener.onFailure();
     });
     socket.setTimeout(limits.handshakeMs, () => {
       if (this.#pending.has(name)) socket.destroy();
