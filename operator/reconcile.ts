@@ -91,7 +91,7 @@ export async function reconcile(
   }
   const found = asCluster(object);
   const observed = await observeCluster(view, found);
-  const cluster = keepAuthentication(found, observed.statefulSet);
+  const cluster = keepAuthentication(found, observed);
   const nowMs = tools.nowMs();
   const hosts = new Map((await tools.listHosts()).map((host) => [host.name, host]));
   const context: Context = {

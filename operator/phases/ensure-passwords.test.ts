@@ -151,6 +151,17 @@ describe('passwords of a cluster', () => {
     expect(world.find(resourceTypes.Secret, 'demo-auth')).to.equal(undefined);
   });
 
+  it('stay required after an older operator has rewritten the status and the template', async () => {
+    world.create();
+    await world.settle();
+    world.edit(resourceTypes.StatefulSet, 'demo', (set) =>
+      JSON.parse(JSON.stringify(set).replaceAll('"name":"passwords"', '"name":"other"')),
+    );
+    world.edit(resourceTypes.RDbCluster, 'demo', ({ status: _, ...rest }) => rest, 'status');
+    await world.settle();
+    expect(world.cluster.status?.authentication).to.equal('Password');
+  });
+
   it('are not required there while the StatefulSet is being replaced', async () => {
     world.create({ authentication: 'Disabled' });
     await world.settle();

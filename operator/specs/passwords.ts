@@ -7,6 +7,7 @@ import { defaultUser, type UserRights } from '@r-db/proto/users.ts';
 import type { JsonObject } from '../canonical-json.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { objectNames, passwordsDirectory } from '../object-names.ts';
+import type { Observed } from '../observe-cluster.ts';
 import type { Authentication, RDbCluster, SpecUser } from '../rdbcluster.ts';
 import type { Delivery } from './settings-mounts.ts';
 
@@ -34,14 +35,17 @@ export function authenticationOf({ spec, status }: Settled): Authentication {
  */
 export function keepAuthentication(
   cluster: RDbCluster,
-  statefulSet: KubernetesObject | undefined,
+  { statefulSet, nodes }: Pick<Observed, 'statefulSet' | 'nodes'>,
 ): RDbCluster {
   const { status } = cluster;
   if (status?.authentication !== undefined) return cluster;
   // The StatefulSet can be missing for a moment. Then only a status without the field shows the older operator.
   const isOld =
     statefulSet === undefined ? status?.conditions !== undefined : !mountsPasswords(statefulSet);
-  return { ...cluster, status: { ...status, authentication: isOld ? 'Disabled' : 'Password' } };
+  // After a downgrade of the operator, only the pods still show that the cluster had passwords.
+  const hadPasswords = nodes.some(({ pod }) => mountedPasswords(pod?.spec ?? {}).length > 0);
+  const authentication = isOld && !hadPasswords ? 'Disabled' : 'Password';
+  return { ...cluster, status: { ...status, authentication } };
 }
 
 function mountsPasswords({ spec }: KubernetesObject): boolean {
