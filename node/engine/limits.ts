@@ -82,6 +82,8 @@ export const engineLimits = {
   overtimeMicrosecondsMax: 40_000,
   /** Work of each command in this overtime, in addition to its arguments. It is enough to change a value of some KiB. */
   overtimeCommandWorkMax: 32,
+  /** The same for a script, with its arguments. BullMQ adds each job of a flow with about 150. */
+  overtimeScriptWorkMax: 1024,
   /** Work between two readings of the clock, each of which is a system call. */
   overtimeCheckWork: 256,
   /**

@@ -38,6 +38,17 @@ describe('many scripts in a transaction', () => {
     expect(run(harness, ['LLEN', '{t}jobs'])).to.equal(':1000\r\n');
   });
 
+  it('continue as long as the transaction has time, if each of them is short', () => {
+    const words = ['EVAL', 'for i = 1, 5000 do end redis.call("incr", KEYS[1])', '1', '{t}a'];
+    const harness = makeHarness();
+    const runner = makeRunner(harness);
+    expect(repeatInTransaction(harness, 1000, words)).to.match(/^\*1000\r\n/);
+    let readings = 0;
+    runner.readCpuMicroseconds = () => ++readings * 1000;
+    expect(repeatInTransaction(harness, 1000, words)).to.match(tooLong);
+    expect(run(harness, ['GET', '{t}a'])).to.equal('$4\r\n1000\r\n');
+  });
+
   it('are undone if they compute for too long together', () => {
     const harness = makeScripted();
     const words = ['EVAL', 'for i = 1, 1e5 do end redis.call("incr", KEYS[1])', '1', '{t}a'];

@@ -36,6 +36,7 @@ import {
   OVERTIME_CHECK_WORK,
   OVERTIME_COMMAND_WORK_MAX,
   OVERTIME_MICROSECONDS_MAX,
+  OVERTIME_SCRIPT_WORK_MAX,
   SCRIPT_ENTRIES_MAX,
   STOP_LONG_VALUE,
   STOP_OUTPUT_FULL,
@@ -235,15 +236,14 @@ function isShort(command: i32): bool {
 function overtimeWorkOf(thread: Thread, work: u32): u32 {
   const command = thread.command;
   // Processor time doesn't limit the memory for messages.
-  if (command == CMD_PUBLISH || command == CMD_SPUBLISH || isScript(thread)) return 0;
+  if (command == CMD_PUBLISH || command == CMD_SPUBLISH) return 0;
   return min(work, thread.argc + OVERTIME_COMMAND_WORK_MAX) - (isShort(command) ? thread.argc : 0);
 }
 
-/** The first call begins the overtime. All runs of the queue share it. */
-function hasTimeLeft(transaction: Transaction): bool {
-  const now = readCpuMicroseconds();
-  if (transaction.endsAtMicroseconds == 0) transaction.endsAtMicroseconds = now + <f64>OVERTIME_MICROSECONDS_MAX;
-  return now <= transaction.endsAtMicroseconds;
+/** Only the first call counts, so all runs of the queue share the overtime. */
+function beginOvertime(transaction: Transaction): void {
+  if (transaction.endsAtMicroseconds != 0) return;
+  transaction.endsAtMicroseconds = readCpuMicroseconds() + <f64>OVERTIME_MICROSECONDS_MAX;
 }
 
 /** Runs all commands once. Returns PROCEED, or why the queue must be rolled back. */
@@ -280,16 +280,22 @@ function runCommands(thread: Thread, transaction: Transaction, shard: Shard, isW
       // All scripts are in one batch, so together they can write as much as one of them.
       scriptBytes += thread.scriptBytes;
       if (scriptBytes > <u64>header().valueBytesMax * 2) return TOO_LONG;
-      const shortWork = min(thread.scriptWork - work + thread.argc, scriptWorkLeft);
+      const scriptWork = thread.scriptWork - work + thread.argc;
+      const shortWork = min(scriptWork, scriptWorkLeft);
       scriptWorkLeft -= shortWork;
       limit += shortWork;
+      overtimeWork += min(scriptWork - shortWork, OVERTIME_SCRIPT_WORK_MAX);
+      // The additional work of scripts is always allowed, but it uses a part of the overtime.
+      if (scriptWorkLeft < TRANSACTION_SCRIPT_WORK_MAX - COMMAND_ARGUMENTS_MAX) beginOvertime(transaction);
+    } else {
+      overtimeWork += overtimeWorkOf(thread, thread.work - work);
     }
-    overtimeWork += overtimeWorkOf(thread, thread.work - work);
     if (thread.work <= limit || thread.position == thread.end) continue;
     if (thread.work > limit + overtimeWork) return TOO_LONG;
     if (isWriter && shard.logEntries - firstEntry > SCRIPT_ENTRIES_MAX) return TOO_LONG;
     if (thread.work - checkedWork < OVERTIME_CHECK_WORK) continue;
-    if (!hasTimeLeft(transaction)) return TOO_LONG;
+    beginOvertime(transaction);
+    if (readCpuMicroseconds() > transaction.endsAtMicroseconds) return TOO_LONG;
     checkedWork = thread.work;
   }
   return PROCEED;
