@@ -175,9 +175,13 @@ export class Sessions {
     const key = sessionKey(id.session);
     if (this.#pending.get(key)?.get(id.number) !== 'begun') return false;
     this.#setPending(key, id.number, 'gathered');
-    const kept = result.length <= this.#bounds.sessionResultBytesMax ? result : undefined;
-    this.#gathered.push({ ...id, key, result: kept });
+    this.#gathered.push({ ...id, key, result: this.keepsAnswer(result) ? result : undefined });
     return true;
+  }
+
+  /** Whether an answer is short enough to be stored for a repeated request. */
+  keepsAnswer(result: Uint8Array): boolean {
+    return result.length <= this.#bounds.sessionResultBytesMax;
   }
 
   /** Forgets a request that changed nothing, so that it can be executed again. */

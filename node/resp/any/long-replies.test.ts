@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from '../../replication/core/limits.ts';
+import type { Sessions } from '../../replication/core/session-table.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny, withNodes } from '../../server/testing/serve-any.ts';
@@ -76,6 +77,28 @@ describe('the replies to a request', () => {
       expect([await readReply(worker), await readReply(worker)]).to.deep.equal(['{a}jobs', value]);
     }
   });
+
+  for (const length of [20_000, 300_000]) {
+    it(`with a removed element of ${length} bytes survive a hand-over within their pipeline`, async () => {
+      await using served = await serveAny(2, { shards: 1, sessionBounds: limits });
+      await using client = await RawClient.connect(served.ports[1] ?? 0);
+      const job = 'j'.repeat(length);
+      await client.expect(['RPUSH', '{a}jobs', job], ':1\r\n');
+      await client.expect(['SET', '{a}', value.slice(0, 300_000)], '+OK\r\n');
+      const [old, next] = served.commits.map((own) => own.sessions(0)) as [Sessions, Sessions];
+      const commit = old.commitAlone.bind(old);
+      old.commitAlone = (wallMs) => {
+        commit(wallMs);
+        next.inherit(old);
+        served.lead(0, 1);
+      };
+      const commands = ['LPOP {a}jobs', 'GET {a}', 'INCR {a}n'];
+      client.send(Buffer.concat(commands.map((command) => encode(command.split(' ')))));
+      expect(await readReply(client)).to.equal(job);
+      expect(await readReply(client)).not.to.be.an('error');
+      expect(await readReply(client)).to.equal(1);
+    });
+  }
 
   it('of several nodes need not fit into the room for replies together, but have a bound', async () => {
     const bounds = { inputBytes: 2 ** 24, outputBytes: 2 ** 22 };

@@ -273,6 +273,11 @@ class Execution implements Parked, Holder {
     if (this.#at > start && isWhole) this.#record(id, held > 0);
     else this.#abandon(id);
     this.#at = end;
+    if (this.#isPartial) {
+      // The next command must neither wait nor run, because its failure would drop the replies.
+      handles.freeCommands();
+      return true;
+    }
     switch (stop) {
       case Stop.Done:
       case Stop.OutputFull:
@@ -413,6 +418,8 @@ class Execution implements Parked, Holder {
     const result = this.#replies.encodeRecord(this.#at);
     const sessions = context.sessions(shard);
     if (sessions?.recordAnswer(id, result) === false) this.#failure = 'unknown';
+    // If a later part failed, for example in a hand-over, no leader could repeat these replies.
+    if (sessions?.keepsAnswer(result) === false) this.#isPartial = true;
     if (isAlone) sessions?.commitAlone(context.clock.nowMs());
     this.#hasExecuted = true;
     this.#hasFinalPart ||= isAlone;
