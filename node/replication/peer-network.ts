@@ -259,6 +259,11 @@ export class PeerNetwork implements Disposable {
     else this.#peers.reconnect();
   }
 
+  /** Call this directly before `dispose`. Resolves when the peers have read their messages, or after `waitMs`. */
+  closeAfterSending(waitMs: number): Promise<void> {
+    return this.#peers.closeAfterSending(waitMs);
+  }
+
   [Symbol.dispose](): void {
     this.#closed = true;
     this.#cancelBeat();

@@ -407,7 +407,7 @@ class DataThread {
         break;
       case 'close':
         // Messages of the other threads can arrive in the same turn.
-        setImmediate(() => void this.#closeHost());
+        setImmediate(() => void this.#closeHost(message.graceMs));
         break;
       default:
         unreachable(message);
@@ -432,10 +432,10 @@ class DataThread {
   }
 
   /** Clients of all threads need the host for their commits, redirects and messages. */
-  async #closeHost(): Promise<void> {
-    this.#host?.network?.flush();
+  async #closeHost(waitMs: number): Promise<void> {
+    const sent = this.#host?.network?.closeAfterSending(waitMs);
     this.#start.link?.orders.close();
-    await this.#host?.[Symbol.asyncDispose]();
+    await Promise.all([this.#host?.[Symbol.asyncDispose](), sent]);
     this.#post({ kind: 'closed' });
   }
 

@@ -32,6 +32,7 @@ export class DataThreads {
   #listeningCount = 0;
   #grpcPort: number | undefined;
   #drainedCount = 0;
+  #graceEndsAtMs = 0;
   #questionCount = 0;
   #ending = false;
 
@@ -53,6 +54,7 @@ export class DataThreads {
 
   /** Resolves when every connection is closed. Those that remain after `graceMs` are cut off. */
   async drain(graceMs: number): Promise<void> {
+    this.#graceEndsAtMs = performance.now() + graceMs;
     this.postToAll({ kind: 'drain', graceMs });
     await this.#drained.promise;
   }
@@ -112,7 +114,11 @@ export class DataThreads {
       case 'drained':
         this.#drainedCount++;
         if (this.#drainedCount === this.#workers.length) {
-          this.#workers[replicationHome]?.postMessage({ kind: 'close' } satisfies ToThread);
+          const graceMs = Math.max(0, this.#graceEndsAtMs - performance.now());
+          this.#workers[replicationHome]?.postMessage({
+            kind: 'close',
+            graceMs,
+          } satisfies ToThread);
         }
         break;
       case 'closed':

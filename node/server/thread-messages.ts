@@ -62,7 +62,7 @@ export type ToThread =
   /** Answers the commands in flight, closes the connections, and then sends `drained`. */
   | { readonly kind: 'drain'; readonly graceMs: number }
   /** No thread has clients any more. Ends the replication, and then sends `closed`. */
-  | { readonly kind: 'close' };
+  | { readonly kind: 'close'; readonly graceMs: number };
 
 export type FromThread =
   /** `grpcPort`: undefined except in the replication home, which has the session tables. */

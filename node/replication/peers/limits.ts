@@ -52,6 +52,8 @@ export const limits = {
   strangersMax: 256,
   /** Milliseconds within which an unknown sender must introduce itself. */
   helloMs: 5_000,
+  /** How long a node that ends waits until its peers have read everything. Longer: a hung peer delays a restart more. */
+  lastMessagesMs: 3_000,
   /**
    * Unsent bytes for one peer. Entries and parts of snapshots are skipped much earlier
    * (`PeersOptions.unsentBytesMax`). A connection that still exceeds this limit is closed, and a

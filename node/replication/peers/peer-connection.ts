@@ -68,6 +68,7 @@ export class PeerConnection {
   readonly #options: PeerConnectionOptions;
   readonly #reader: FrameReader;
   readonly #handlers: FrameHandlers;
+  readonly #socketClosed = Promise.withResolvers<void>();
   #out = new WireWriter(outBytes);
   /** Start of the current frame in the buffer. */
   #frameStart = 0;
@@ -97,7 +98,10 @@ export class PeerConnection {
       received: (bytes) => this.#received(bytes),
       sent: () => {},
       ended: () => this.close(),
-      closed: () => this.#onClose(),
+      closed: () => {
+        this.#socketClosed.resolve();
+        this.#onClose();
+      },
     };
   }
 
@@ -220,6 +224,14 @@ export class PeerConnection {
     this.#sendWhole({ refusal });
     this.#options.peer.socket.end();
     this.#onClose();
+  }
+
+  /** Closes the connection behind its last message. Resolves when the peer has read that, or after `close`. */
+  closeAfterSending(): Promise<void> {
+    this.flush();
+    this.#options.peer.socket.end();
+    this.#onClose();
+    return this.#socketClosed.promise;
   }
 
   close(): void {

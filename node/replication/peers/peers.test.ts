@@ -63,6 +63,19 @@ describe('connections between nodes', () => {
     }
   });
 
+  it('deliver the last messages of a node that ends, also if the kernel has no room for them', async () => {
+    const [a, b] = [start('demo-0', 'a'), start('demo-1', 'b')];
+    a.peers.setAddresses(new Map([['demo-1', await b.listen()]]));
+    await Promise.all([a.saw('demo-1/b up'), b.saw('demo-0/a up')]);
+    const connection = a.peers.connectionTo('demo-1');
+    const answer = { outcome: 'executed', replies: Buffer.alloc(2 ** 20) } as const;
+    while (connection?.unsentBytes === 0) connection.answerRequest(1, answer);
+    connection?.send(0, message(7));
+    await a.peers.closeAfterSending(Number.POSITIVE_INFINITY);
+    await b.saw('demo-0/a down');
+    expect(b.received).to.deep.equal([7]);
+  });
+
   it('are reduced to one if both sides dial', async () => {
     const a = start('demo-0', 'a');
     const b = start('demo-1', 'b');

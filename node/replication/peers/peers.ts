@@ -206,6 +206,21 @@ export class Peers implements Disposable {
     for (const { up } of this.#nodes.values()) up?.close();
   }
 
+  /**
+   * Like `dispose`, but peers have up to `waitMs` to read their messages. These can be long replies to writes, which
+   * no other node can repeat.
+   */
+  async closeAfterSending(waitMs: number): Promise<void> {
+    const open = [...this.#nodes.values()].flatMap(({ up }) => up ?? []);
+    for (const node of this.#nodes.values()) node.up = undefined;
+    this[Symbol.dispose]();
+    const cancel = this.#options.scheduler.after(Math.min(waitMs, limits.lastMessagesMs), () => {
+      for (const connection of open) connection.close();
+    });
+    await Promise.all(open.map((connection) => connection.closeAfterSending()));
+    cancel();
+  }
+
   [Symbol.dispose](): void {
     this.#closed = true;
     this.#cancelTimer();
