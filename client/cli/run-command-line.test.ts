@@ -5,15 +5,10 @@ import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import manifest from '../package.json' with { type: 'json' };
 import { type FakeCluster, startFakeCluster } from '../testing/fake-grpc-cluster.ts';
+import { type ProcessChanges, runWithCluster } from '../testing/run-with-cluster.ts';
 import { allOptions, commandTable } from './command-table.ts';
 import { exitCodes, exitMeanings } from './exit-codes.ts';
-import { chooseAddresses, type Process, runCommandLine } from './run-command-line.ts';
-
-interface Ran {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
+import { chooseAddresses, type Process } from './run-command-line.ts';
 
 describe('rdb', () => {
   let cluster: FakeCluster;
@@ -26,35 +21,8 @@ describe('rdb', () => {
     await cluster[Symbol.asyncDispose]();
   });
 
-  /** Runs a command line against the fake cluster. */
-  async function rdb(
-    args: readonly string[],
-    more: Partial<Process> & { terminal?: boolean } = {},
-  ): Promise<Ran> {
-    const chunks = { out: [] as Buffer[], err: [] as Buffer[] };
-    const stream = (list: Buffer[]) => ({
-      write: (chunk: string | Uint8Array) => list.push(Buffer.from(chunk as string)),
-      isTTY: more.terminal ?? false,
-    });
-    const code = await runCommandLine({
-      program: 'rdb',
-      args,
-      environment: { RDB_ADDRESSES: cluster.nodes.map(({ address }) => address).join(',') },
-      stdout: stream(chunks.out),
-      stderr: stream(chunks.err),
-      openInput: () => Readable.from([Buffer.from('from input')]),
-      signal: new AbortController().signal,
-      runProgram: async () => {
-        throw new Error('no program here');
-      },
-      ...more,
-    });
-    return {
-      code,
-      out: Buffer.concat(chunks.out).toString(),
-      err: Buffer.concat(chunks.err).toString(),
-    };
-  }
+  const rdb = (args: readonly string[], more?: ProcessChanges) =>
+    runWithCluster(cluster, args, more);
 
   const json = async (...args: string[]): Promise<unknown> => {
     const { out, code, err } = await rdb([...args, '--output', 'json']);
