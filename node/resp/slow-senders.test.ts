@@ -40,6 +40,7 @@ describe('slow senders', () => {
     nowMs += 1;
     slow.check();
     expect(senders.map(({ isCutOff }) => isCutOff)).to.not.include(true);
+    nowMs += serverLimits.senderSearchMs;
     const order: number[] = [];
     while (slow.cutOffSlowest('heap')) {
       order.push(senders.findIndex(({ isCutOff }, index) => isCutOff && !order.includes(index)));
@@ -54,6 +55,7 @@ describe('slow senders', () => {
     nowMs += 60_000;
     expect(slow.cutOffSlowest('arena')).to.equal(false);
     slow.check();
+    expect(slow.cutOffSlowest('arena'), 'before the thread has read again').to.equal(false);
     expect(sender.isCutOff).to.equal(false);
     nowMs += serverLimits.tickMs;
     slow.check();

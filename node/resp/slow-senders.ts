@@ -77,6 +77,8 @@ export class SlowSenders {
     const nowMs = this.#clock.monotonicMs();
     const wasLate = this.#wasLate(nowMs);
     this.#checkedMs = nowMs;
+    // Timers run before the thread reads again.
+    if (wasLate) this.#searchAgainMs = nowMs + serverLimits.senderSearchMs;
     for (const sender of wasLate ? [] : this.#all()) {
       const command = sender.incomplete;
       if (command !== undefined && isLate(command, nowMs)) sender.cutOffSender();
