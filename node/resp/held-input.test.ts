@@ -23,6 +23,7 @@ function fakeAllowance() {
     freeBuffer: ({ bytes }: { bytes: number }) => {
       taken.arena -= bytes;
     },
+    endExemption: () => {},
     giveBack: (place: 'arena' | 'heap', bytes: number) => {
       taken[place] -= bytes;
     },

@@ -36,6 +36,11 @@ export class HeldInput {
     return this.#address;
   }
 
+  /** Bytes of the buffer in the arena. */
+  get capacity(): number {
+    return this.#capacity;
+  }
+
   /**
    * Why the last bytes were not added. True: data uses the whole budget. False: other waiting
    * commands use their share.
@@ -149,6 +154,7 @@ export class HeldInput {
     this.#address = 0;
     this.#capacity = 0;
     this.#allowance.freeBuffer(buffer);
+    this.#allowance.endExemption(this);
   }
 
   #grow(length: number, needed: number): boolean {
@@ -189,9 +195,10 @@ export class HeldInput {
   #growArena(capacity: number): boolean {
     const { engine } = this.#allowance;
     this.#memoryIsFull = false;
-    if (!this.#allowance.takeBytes('arena', capacity, this.#isWhole())) {
-      return false;
-    }
+    const hasRoom =
+      this.#allowance.takeBytes('arena', capacity, this.#isWhole()) ||
+      (this.#address !== 0 && !this.#isWhole() && this.#allowance.takeExempt(this, capacity));
+    if (!hasRoom) return false;
     const address = engine.allocateBuffer(capacity);
     if (address === 0) {
       // If keys are evicted, there is room soon.
@@ -200,10 +207,9 @@ export class HeldInput {
       return false;
     }
     engine.view(address, this.#length).set(this.view(0, this.#length));
-    const length = this.#length;
     this.#growths = this.#address === 0 ? 0 : this.#growths + 1;
-    this.#release(0);
-    this.#length = length;
+    if (this.#address === 0) this.#release(0);
+    else this.#allowance.freeBuffer({ address: this.#address, bytes: this.#capacity });
     this.#address = address;
     this.#capacity = capacity;
     return true;

@@ -14,6 +14,12 @@ import type { ThreadStatistics } from '../runtime/statistics.ts';
 /** Where the bytes of a waiting command are stored. */
 export type Place = 'heap' | 'arena';
 
+/** The input of one connection. */
+interface GrowingInput {
+  /** Bytes of its buffer in the arena. */
+  readonly capacity: number;
+}
+
 export interface InputAllowanceOptions {
   readonly engine: Engine;
   readonly statistics: ThreadStatistics;
@@ -38,6 +44,8 @@ export class InputAllowance {
   /** The part of `#bytes` that belongs to transactions. */
   readonly #queued: Record<Place, number> = { heap: 0, arena: 0 };
   readonly #queuedArenaBytesMax: number;
+  /** The only input whose buffer is outside of the bound. */
+  #exempt: GrowingInput | undefined;
 
   constructor(options: InputAllowanceOptions) {
     const { engine, heapBytesMax } = options;
@@ -71,6 +79,21 @@ export class InputAllowance {
     }
     this.#count(place, bytes);
     return true;
+  }
+
+  /**
+   * Lets one incomplete command at a time grow without room, until `endExemption`. Otherwise the beginnings of
+   * long commands could fill the room, and all would wait for each other. Returns false if another one grows.
+   */
+  takeExempt(input: GrowingInput, bytes: number): boolean {
+    if ((this.#exempt ?? input) !== input || bytes > this.commandBytesMax) return false;
+    this.#exempt = input;
+    this.#count('arena', bytes);
+    return true;
+  }
+
+  endExemption(input: GrowingInput): void {
+    if (this.#exempt === input) this.#exempt = undefined;
   }
 
   /** Frees a buffer of the arena, and gives its room back. */
@@ -113,7 +136,8 @@ export class InputAllowance {
 
   /** Returns the bytes that `#bytesMax` bounds. */
   #sharedBytes(place: Place): number {
-    return this.#bytes[place] - (place === 'arena' ? this.#queued.arena : 0);
+    if (place === 'heap') return this.#bytes.heap;
+    return this.#bytes.arena - this.#queued.arena - (this.#exempt?.capacity ?? 0);
   }
 
   #count(place: Place, bytes: number): void {

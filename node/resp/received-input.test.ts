@@ -21,6 +21,7 @@ const allowance = {
   commandBytesMax: 2 ** 18,
   takeBytes: () => true,
   freeBuffer: () => undefined,
+  endExemption: () => {},
   giveBack: () => undefined,
 } as unknown as InputAllowance;
 

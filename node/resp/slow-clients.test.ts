@@ -1,9 +1,9 @@
-import { setTimeout as wait } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { engineLimits } from '../engine/limits.ts';
 import { serverLimits } from '../runtime/limits.ts';
-import { RawClient } from '../server/testing/raw-client.ts';
+import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
 
 const mebibyte = 2 ** 20;
@@ -89,6 +89,26 @@ describe('clients that keep a node waiting', () => {
     });
     expect(new Set(await Promise.all(replies))).to.deep.equal(new Set(['+OK']));
     for (const client of clients) client.socket.destroy();
+  });
+
+  it('do not wait for each other if their commands grow at the same time', async function () {
+    this.timeout(30_000);
+    await using served = await serveResp(smallNode);
+    const pairs = Array.from({ length: 30 }, () => ['a', 'z'.repeat(50_000)]).flat();
+    for (const command of [
+      encode(['SET', 'a', 'z'.repeat(mebibyte)]),
+      encode(['MSET', ...pairs]),
+    ]) {
+      await using stack = new AsyncDisposableStack();
+      const clients: RawClient[] = [];
+      while (clients.length < 8) clients.push(stack.use(await RawClient.connect(served.port)));
+      for (let at = 0; at < command.length; at += 100_000) {
+        for (const client of clients) client.send(command.subarray(at, at + 100_000));
+        await nextTurn();
+      }
+      for (const client of clients) expect(await client.line()).to.equal('+OK');
+      expect(served.statistics.sum('heldArenaBytes')).to.equal(0);
+    }
   });
 
   it('are cut off when their replies take too much memory, and others are served', async () => {

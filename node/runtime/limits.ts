@@ -183,7 +183,7 @@ export const serverLimits = {
   grpcConnectionBytes: 24 * kibibyte,
   /**
    * Share of the data budget for long incomplete commands of all threads. Small, because data comes
-   * first.
+   * first. One more command of each thread can grow beyond it, so that one always ends.
    */
   heldArenaShare: 1 / 8,
   /**
