@@ -1,8 +1,8 @@
 /**
  * Maps slots to shards in a cluster whose shards can split.
  *
- * A shard begins at its first slot and ends where the next shard begins. So only the first slots are
- * stored, and a split changes only the Lease of the new shard. The numbers of shards have no order,
+ * A shard begins at its first slot and ends where the next shard begins. So only the first slots
+ * count here, and a split needs only the Lease of the new shard. The numbers of shards have no order,
  * and can have gaps.
  */
 import { slotCount } from './limits.ts';

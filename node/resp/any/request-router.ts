@@ -304,7 +304,7 @@ export class RequestRouter implements Forwarding {
     else if (this.#hasRoom(replies.length, routed.request)) this.#end(routed, replies);
     else {
       if (writes) routed.kept = this.#kept.keepReplies(replies);
-      // Otherwise the leader must repeat the replies later. It may have forgotten them, but not the writes.
+      // Without a copy, the leader must repeat the replies later. It may have forgotten them, but not the writes.
       routed.mayBeExecuted ||= writes;
       routed.replyBytes = replies.length;
       this.#retry(routed);
