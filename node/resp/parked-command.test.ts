@@ -8,8 +8,22 @@ import type { ConnectionContext } from './resp-context.ts';
 const promiseMs = 1_000;
 const leader = { role: 'leader', epoch: 1, generation: 1, writable: true } as const;
 
-/** Lets a write wait behind a batch that never ends. Returns its error, and how long it has waited. */
-function waitBehindBatch(servingAt: (waitedMs: number) => Serving) {
+const usualMs = serverLimits.patiencePromises * promiseMs;
+const isolated = () => ({ ...leader, readUntilMs: promiseMs });
+
+interface Delays {
+  /** The thread notices the end of each patience this late. */
+  readonly stallMs?: number;
+  /** The batch ends after half of the patience. The command then waits for its turn, and parks again. */
+  readonly retry?: { readonly turnMs: number; readonly reason: Reason };
+}
+type Reason = Parameters<ParkedCommand['park']>[1];
+
+/** Lets a write wait for a shard that it never gets. Returns its error, and how long it has waited. */
+function waitBehindBatch(
+  servingAt: (waitedMs: number) => Serving,
+  { stallMs = 0, retry }: Delays = {},
+) {
   const startMs = 1;
   let nowMs = startMs;
   let error: string | undefined;
@@ -21,15 +35,22 @@ function waitBehindBatch(servingAt: (waitedMs: number) => Serving) {
     totals: { sum: () => 0 },
   } as unknown as ConnectionContext;
   const command: ParkedCommand = new ParkedCommand(context, {
-    retryParked: () => command.park(0, ParkReason.Frozen),
+    retryParked: () => {
+      nowMs += retry?.turnMs ?? 0;
+      command.park(0, retry?.reason ?? ParkReason.Frozen);
+    },
     replaceParked: () => false,
     refuseParked: (text) => {
       error = text?.split(' ')[0];
     },
   });
   command.park(0, ParkReason.Frozen);
+  if (retry !== undefined) {
+    nowMs += usualMs / 2;
+    command.wake();
+  }
   while (error === undefined) {
-    nowMs = command.parkedUntilMs;
+    nowMs = Math.max(nowMs, command.parkedUntilMs) + stallMs;
     if (command.hasMoreTime()) command.wake();
     else command.giveUp();
   }
@@ -45,11 +66,34 @@ describe('a write behind a slow batch', () => {
     });
   });
 
+  it('waits longer if the promises arrive late, or the leader hands over', () => {
+    const late = waitBehindBatch((ms) => ({ ...leader, readUntilMs: ms - 100 }));
+    expect(late.waitedMs).to.equal(serverLimits.slowBatchPatienceMs);
+    const handing = waitBehindBatch((ms) => ({
+      ...leader,
+      writable: false,
+      readUntilMs: ms + 100,
+    }));
+    expect(handing.waitedMs).to.be.at.least(serverLimits.slowBatchPatienceMs);
+  });
+
   it('is refused soon if the leader is isolated', () => {
-    const outcome = waitBehindBatch(() => ({ ...leader, readUntilMs: promiseMs }));
-    expect(outcome).to.deep.equal({
-      error: 'TRYAGAIN',
-      waitedMs: serverLimits.patiencePromises * promiseMs,
-    });
+    expect(waitBehindBatch(isolated)).to.deep.equal({ error: 'TRYAGAIN', waitedMs: usualMs });
+  });
+
+  it('waits longer if its thread is stalled, but not for ever', () => {
+    const { waitedMs } = waitBehindBatch(isolated, { stallMs: usualMs });
+    expect(waitedMs).to.equal(serverLimits.slowBatchPatienceMs);
+  });
+
+  it('does not count the time in which it waits for other clients', () => {
+    const retry = { turnMs: 1_500, reason: ParkReason.Frozen };
+    expect(waitBehindBatch(isolated, { retry }).waitedMs).to.equal(usualMs + retry.turnMs);
+  });
+
+  it('has its whole patience for a hand-over that follows', () => {
+    const retry = { turnMs: 0, reason: ParkReason.NotServing };
+    const outcome = waitBehindBatch(isolated, { retry });
+    expect(outcome).to.deep.equal({ error: 'CLUSTERDOWN', waitedMs: 1.5 * usualMs });
   });
 });

@@ -33,8 +33,9 @@ export class ParkedCommand implements Parked {
   #shard = 0;
   /** Since when the command waits, monotonic milliseconds; 0: no command waits. */
   #sinceMs = 0;
-  /** When a command last got more time, because its shard was only slow. */
-  #renewedMs = 0;
+  /** Its patience counts from this time. It advances if the shard or this thread is only slow. */
+  #countedFromMs = 0;
+  #wokenMs = 0;
 
   constructor(context: ConnectionContext, owner: ParkedOwner) {
     this.#context = context;
@@ -43,16 +44,22 @@ export class ParkedCommand implements Parked {
 
   park(shard: number, reason: ShardReason): void {
     const { clock, engine, parking, settings, statistics } = this.#context;
+    const nowMs = clock.monotonicMs();
     if (this.#sinceMs === 0) {
-      this.#sinceMs = clock.monotonicMs();
+      this.#sinceMs = nowMs;
+      this.#countedFromMs = nowMs;
+    } else if (!this.#hasWaitedLongest(nowMs)) {
+      // Since it was woken, the command has waited for other clients, and not for its shard.
+      this.#countedFromMs =
+        reason === this.#reason ? this.#countedFromMs + nowMs - this.#wokenMs : nowMs;
     }
     this.#shard = shard;
     this.#reason = reason;
-    const patienceMs =
+    const patienceMs = settings().promiseMilliseconds * patiencePromises(engine.serving(shard));
+    this.parkedUntilMs =
       reason === ParkReason.Memory
-        ? serverLimits.roomPatienceMs
-        : settings().promiseMilliseconds * patiencePromises(engine.serving(shard));
-    this.parkedUntilMs = Math.max(this.#sinceMs, this.#renewedMs) + patienceMs;
+        ? this.#sinceMs + serverLimits.roomPatienceMs
+        : this.#countedFromMs + patienceMs;
     const isNotified = reason === ParkReason.Frozen && this.#context.endsBatches;
     if (!parking.park(this, shard, isNotified)) {
       statistics.add('overloads', 1);
@@ -67,19 +74,33 @@ export class ParkedCommand implements Parked {
   }
 
   wake(): void {
+    this.#wokenMs = this.#context.clock.monotonicMs();
     this.#owner.retryParked();
   }
 
-  /** Replicas with slow disks still answer. The writes of the batch wait for them, and so do the next ones. */
+  /** An error only helps the client if another node can do better. Slow disks and busy hosts are no such case. */
   hasMoreTime(): boolean {
-    const { clock, engine } = this.#context;
-    const serving = engine.serving(this.#shard);
-    const nowMs = clock.monotonicMs();
-    const isWorking = serving.role === 'leader' && serving.writable && serving.readUntilMs > nowMs;
-    const isLate = nowMs - this.#sinceMs >= serverLimits.slowBatchPatienceMs;
-    if (this.#reason !== ParkReason.Frozen || !isWorking || isLate) return false;
-    this.#renewedMs = nowMs;
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#hasWaitedLongest(nowMs)) return false;
+    const isStalled = nowMs - this.parkedUntilMs >= serverLimits.parkedStallMs;
+    // After a stall, the answers of the replicas can still be in the sockets.
+    if (!isStalled && !this.#isLeaderWorking(nowMs)) return false;
+    this.#countedFromMs = nowMs;
     return true;
+  }
+
+  #hasWaitedLongest(nowMs: number): boolean {
+    return nowMs - this.#sinceMs >= serverLimits.slowBatchPatienceMs;
+  }
+
+  /** Whether the replicas still answer. On a busy host, their promises can have run out for a moment. */
+  #isLeaderWorking(nowMs: number): boolean {
+    const { engine, settings, totals } = this.#context;
+    const serving = engine.serving(this.#shard);
+    if (serving.role !== 'leader' || storageError(totals, serving) !== undefined) return false;
+    // A leader that hands over is not writable, but still commits its last batch.
+    if (!serving.writable && this.#reason === ParkReason.NotServing) return false;
+    return serving.readUntilMs + settings().promiseMilliseconds > nowMs;
   }
 
   giveUp(): void {

@@ -125,6 +125,15 @@ describe('parking', () => {
     expect(statistics.get('parkTimeouts')).to.equal(1);
   });
 
+  it('gives up a notified command in time behind one with more patience', async () => {
+    const { parking, pass } = fixture();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    parking.park(Object.assign(new Waiter(), { parkedUntilMs: 3_600_000 }), 3, true);
+    parking.park(Object.assign(new Waiter(), { parkedUntilMs: 1, giveUp: resolve }), 4, true);
+    pass(1);
+    await promise;
+  });
+
   it('counts no time-out for a command that gets more time', async () => {
     const { parking, change, pass, statistics } = fixture();
     const who = Object.assign(new Waiter(), { hasMoreTime: () => true });

@@ -48,6 +48,7 @@ export class Parking {
   #changed: number[] = [];
   readonly #requestWake: () => void;
   #timer: NodeJS.Timeout | undefined;
+  #timerDueMs = Number.POSITIVE_INFINITY;
   #count = 0;
 
   constructor(context: ParkingContext) {
@@ -130,10 +131,12 @@ export class Parking {
    * late by then.
    */
   #startTimer(untilMs: number): void {
-    if (this.#timer !== undefined) return;
+    if (this.#timerDueMs <= untilMs) return;
+    clearTimeout(this.#timer);
+    this.#timerDueMs = untilMs;
     const waitMs = Math.max(1, Math.ceil(untilMs - this.#context.clock.monotonicMs()));
     this.#timer = setTimeout(() => {
-      this.#timer = undefined;
+      this.#timerDueMs = Number.POSITIVE_INFINITY;
       const nowMs = this.#context.clock.monotonicMs();
       let nextMs = Number.POSITIVE_INFINITY;
       for (const [shard, waiting] of this.#notified.entries()) {

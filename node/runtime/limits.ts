@@ -291,10 +291,15 @@ export const serverLimits = {
    */
   shortagePatiencePromises: 3,
   /**
-   * The same in milliseconds for writes behind a slow batch, while the leader has its promises. It covers the
+   * The same in milliseconds while the leader still gets promises, or its own thread is stalled. It covers the
    * time until a slow disk counts as broken. Longer: clients time out first.
    */
   slowBatchPatienceMs: 8_000,
+  /**
+   * A thread was stalled if it notices the end of a command's patience this late. Shorter: clients of an isolated
+   * leader on a busy host try another node later.
+   */
+  parkedStallMs: 100,
   /**
    * Connections of one thread that wait for shards. Further commands get the error BUSY at once.
    */
