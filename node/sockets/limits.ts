@@ -19,6 +19,17 @@ export const limits = {
    */
   handshakeSliceMs: 2,
   /**
+   * All bytes of a client's handshake, if it can contain certificates. Four of them with RSA keys of 4,096 bits
+   * need half of this. Larger: a stranger's chain stalls the thread for longer, about 6 ms for each KiB.
+   */
+  handshakeBytesMax: 16 * 1024,
+  /**
+   * Processor time for one step of such a handshake. An RSA key of 4,096 bits needs about half of it. The
+   * address of the client then pauses for a multiple of the excess. Smaller factor: strangers get more of the thread.
+   */
+  handshakeStepMs: 10,
+  handshakePauseFactor: 20,
+  /**
    * New keys and session tickets of one TLS connection in each period. A handshake has seven, and ordinary
    * clients change their keys after millions of records. More: strangers can keep a thread busy without data.
    */

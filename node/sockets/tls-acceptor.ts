@@ -6,8 +6,9 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
 import { guardTls } from './guard-tls.ts';
+import { HandshakePace } from './handshake-pace.ts';
 import { limits } from './limits.ts';
-import { PacedTasks } from './paced-tasks.ts';
+import { RelayedSocket } from './relayed-socket.ts';
 
 /** Certificates in the format PEM, and what clients need. */
 export interface Certificates {
@@ -35,6 +36,7 @@ export interface TlsListener {
 }
 
 interface Pending {
+  readonly address: string;
   readonly listener: TlsListener;
   /** Whether the connection stays open if the client closes its side. */
   readonly allowHalfOpen: boolean;
@@ -45,11 +47,13 @@ const handshake = 0x16;
 
 export class TlsAcceptor {
   readonly #protocols: readonly string[];
-  readonly #handshakes = new PacedTasks();
+  readonly #handshakes = new HandshakePace();
   /** Connections that are not secure yet. */
   readonly #pending = new Map<string, Pending>();
   #server: Server;
-  #acceptsPlain: boolean;
+  #certificates: Certificates;
+  /** The connection whose handshake runs in this call. Its TLS socket has no name yet. */
+  #relayed: RelayedSocket | undefined;
 
   /**
    * `protocols`: the names of the protocols above TLS, such as `h2`. Throws if the certificates are
@@ -58,13 +62,13 @@ export class TlsAcceptor {
   constructor(certificates: Certificates, protocols: readonly string[] = []) {
     this.#protocols = protocols;
     this.#server = this.#createServer(certificates);
-    this.#acceptsPlain = certificates.acceptsPlain === true;
+    this.#certificates = certificates;
   }
 
   /** Throws if the certificates are invalid. Then the old ones stay. */
   update(certificates: Certificates): void {
     this.#server = this.#createServer(certificates);
-    this.#acceptsPlain = certificates.acceptsPlain === true;
+    this.#certificates = certificates;
   }
 
   /** Takes over a socket that is paused and has not read (`pauseOnConnect`). */
@@ -76,12 +80,17 @@ export class TlsAcceptor {
       listener.onFailure();
       return;
     }
-    const pending: Pending = { listener, allowHalfOpen: socket.allowHalfOpen };
+    const pending: Pending = {
+      address: socket.remoteAddress ?? '',
+      listener,
+      allowHalfOpen: socket.allowHalfOpen,
+    };
     this.#pending.set(name, pending);
     // A client that leaves during the handshake is gone.
     socket.allowHalfOpen = false;
     socket.on('error', () => undefined);
     socket.once('close', () => {
+      this.#handshakes.dropStep(pending);
       // A later connection from the same port can already have this name.
       if (this.#pending.get(name) !== pending) return;
       this.#pending.delete(name);
@@ -99,18 +108,29 @@ export class TlsAcceptor {
         socket.unshift(first);
         // The client waits for this node now, and not the other way round.
         socket.setTimeout(0);
-        this.#handshakes.add(() => {
+        this.#handshakes.addStep(pending, () => {
           if (!this.#pending.has(name)) return;
           socket.setTimeout(limits.handshakeMs);
-          this.#server.emit('connection', socket);
+          const needsRelay = this.#certificates.clients !== 'None';
+          this.#server.emit('connection', needsRelay ? this.#relaySocket(socket, pending) : socket);
         });
       } else if (this.#pending.delete(name)) {
         socket.allowHalfOpen = pending.allowHalfOpen;
         socket.unshift(first);
-        if (this.#acceptsPlain) listener.onAccepted(socket);
+        if (this.#certificates.acceptsPlain === true) listener.onAccepted(socket);
         else listener.onPlain(socket);
       }
     });
+  }
+
+  #relaySocket(socket: Socket, pending: Pending): RelayedSocket {
+    const step = (): void => {
+      this.#relayed = relayed;
+      relayed.continueHandshake();
+      this.#relayed = undefined;
+    };
+    const relayed = new RelayedSocket(socket, () => this.#handshakes.addStep(pending, step));
+    return relayed;
   }
 
   #createServer({ certificate, key, authorities, clients }: Certificates): Server {
@@ -125,6 +145,7 @@ export class TlsAcceptor {
       ...(this.#protocols.length === 0 ? {} : { ALPNProtocols: [...this.#protocols] }),
     });
     server.on('secureConnection', (socket) => {
+      this.#relayed?.endHandshake(socket);
       const name = nameOf(socket);
       const pending = this.#pending.get(name);
       // Node.js accepts an invalid certificate if none is required.

@@ -1,0 +1,24 @@
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { HandshakePace } from './handshake-pace.ts';
+import { limits } from './limits.ts';
+
+describe('the pace of handshakes', () => {
+  it('serves other addresses first after a costly step, and forgets closed connections', async () => {
+    let usedMs = 0;
+    const pace = new HandshakePace(() => usedMs);
+    const order: string[] = [];
+    const closed = { address: 'stranger' };
+    pace.addStep({ address: 'stranger' }, () => {
+      usedMs += limits.handshakeStepMs + 10;
+    });
+    pace.addStep(closed, () => order.push('closed'));
+    pace.addStep({ address: 'stranger' }, () => order.push('stranger'));
+    pace.addStep({ address: 'other' }, () => {
+      order.push('other');
+      pace.dropStep(closed);
+    });
+    await new Promise<void>((resolve) => pace.addStep({ address: 'stranger' }, resolve));
+    expect(order).to.deep.equal(['other', 'stranger']);
+  });
+});

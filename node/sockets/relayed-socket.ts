@@ -1,0 +1,83 @@
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { limits } from './limits.ts';
+
+/**
+ * Passes the bytes of a connection through JavaScript, in order to bound and pace its TLS handshake.
+ *
+ * Node.js checks every signature in a client's chain of certificates, even if no known issuer is among them. It accepts
+ * 100 KiB of them, and has no option against that. With an ordinary socket, this work would run without any event.
+ */
+export class RelayedSocket extends Duplex {
+  readonly #socket: Socket;
+  readonly #requestStep: () => void;
+  #bytesLeft: number = limits.handshakeBytesMax;
+  #isStepDue = false;
+  #isSecure = false;
+
+  /** `requestStep` must cause one later call of `continueHandshake`. */
+  constructor(socket: Socket, requestStep: () => void) {
+    super({ readableHighWaterMark: 1 });
+    this.#socket = socket;
+    this.#requestStep = requestStep;
+    // The TLS socket decides whether the connection ends with its input.
+    socket.allowHalfOpen = true;
+    socket.on('readable', this.#onReadable);
+    socket.on('end', () => (this.#isSecure ? this.push(null) : this.destroy()));
+    socket.on('close', () => this.destroy());
+  }
+
+  readonly #onReadable = (): void => {
+    if (this.#isStepDue) return;
+    this.#isStepDue = true;
+    this.#requestStep();
+  };
+
+  /** Gives TLS the bytes that have arrived. It handles them during this call. Ends a handshake that is too long. */
+  continueHandshake(): void {
+    this.#isStepDue = false;
+    if (this.destroyed || this.#isSecure) return;
+    const socket = this.#socket;
+    const isTooLong = socket.readableLength > this.#bytesLeft;
+    const bytes = socket.read(isTooLong ? this.#bytesLeft : undefined) as Buffer | null;
+    if (bytes !== null) {
+      this.#bytesLeft -= bytes.length;
+      this.push(bytes);
+    }
+    // If the handshake has just ended, the rest is data.
+    if (isTooLong && !this.#isSecure) this.destroy();
+  }
+
+  /** From now on, all bytes pass. `secure` gets the addresses of the connection, which Node.js doesn't find. */
+  endHandshake(secure: Socket): void {
+    this.#isSecure = true;
+    const socket = this.#socket;
+    for (const name of ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const) {
+      Object.defineProperty(secure, name, { value: socket[name] });
+    }
+    socket.off('readable', this.#onReadable);
+    socket.on('data', (bytes: Buffer) => {
+      if (!this.push(bytes)) socket.pause();
+    });
+  }
+
+  override _read(): void {
+    if (this.#isSecure) this.#socket.resume();
+  }
+
+  override _writev(parts: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
+    const socket = this.#socket;
+    socket.cork();
+    for (const part of parts) socket.write(part.chunk, part === parts.at(-1) ? done : undefined);
+    socket.uncork();
+  }
+
+  override _final(done: () => void): void {
+    this.#socket.end(done);
+  }
+
+  override _destroy(_: Error | null, done: () => void): void {
+    this.#socket.destroy();
+    done();
+  }
+}
