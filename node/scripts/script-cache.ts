@@ -27,13 +27,20 @@ export class Script {
   }
 }
 
+/** A script that this node has sent to the leader of its keys. */
+export interface ForwardedScript {
+  readonly source: string;
+  /** The incarnations that have got the source, by the number of their node. */
+  readonly receivers: Map<number, string>;
+}
+
 export class ScriptCache {
   readonly #globals: LuaTable;
   readonly #shared: SharedScripts;
   readonly #bySource = new Map<string, Script>();
   readonly #bySha = new Map<string, Script>();
   /** Sources by their SHA-1, the oldest first. They are not compiled here. */
-  readonly #forwarded = new Map<string, string>();
+  readonly #forwarded = new Map<string, ForwardedScript>();
   #forwardedBytes = 0;
   #bytes = 0;
   #generation = 0;
@@ -61,7 +68,9 @@ export class ScriptCache {
   find(sha: string): Script | undefined {
     this.#followFlush();
     const name = sha.toLowerCase();
-    const source = this.#bySha.has(name) ? undefined : this.#shared.find(name);
+    const source = this.#bySha.has(name)
+      ? undefined
+      : (this.#shared.find(name) ?? this.#forwarded.get(name)?.source);
     const script = source === undefined ? this.#bySha.get(name) : this.#compile(source);
     if (script !== undefined) this.#share(script, true);
     return script;
@@ -77,23 +86,25 @@ export class ScriptCache {
   }
 
   /** Remembers a script that this node sends to the leader of its keys, because the next leader may not know it. */
-  rememberForwarded(source: Uint8Array): void {
+  rememberForwarded(source: Uint8Array): ForwardedScript | undefined {
     const { sourceBytesMax, cachedScriptsMax, forwardedSourceBytesMax } = scriptLimits;
-    if (source.length > sourceBytesMax) return;
+    if (source.length > sourceBytesMax) return undefined;
     this.#followFlush();
     const sha = createHash('sha1').update(source).digest('hex');
-    if (this.#forwarded.has(sha)) return;
+    if (this.#forwarded.has(sha)) return this.#forwarded.get(sha);
     this.#forwardedBytes += source.length;
-    for (const [oldest, { length }] of this.#forwarded) {
+    for (const [oldest, dropped] of this.#forwarded) {
       const isFull = this.#forwarded.size >= cachedScriptsMax;
       if (!isFull && this.#forwardedBytes <= forwardedSourceBytesMax) break;
       this.#forwarded.delete(oldest);
-      this.#forwardedBytes -= length;
+      this.#forwardedBytes -= dropped.source.length;
     }
-    this.#forwarded.set(sha, Buffer.from(source).toString('latin1'));
+    const script = { source: Buffer.from(source).toString('latin1'), receivers: new Map() };
+    this.#forwarded.set(sha, script);
+    return script;
   }
 
-  findForwarded(sha: string): string | undefined {
+  findForwarded(sha: string): ForwardedScript | undefined {
     this.#followFlush();
     return this.#forwarded.get(sha.toLowerCase());
   }

@@ -130,7 +130,7 @@ export class AnyRunner extends CommandRunner {
       return this.#beginSteps(bytes.subarray(start, end)) ? { end, replied: 0 } : undefined;
     }
     const chunk = ClientChunk.take();
-    const chunkEnd = readChunk(this.#options, chunk, bytes, start);
+    const chunkEnd = readChunk(this.#options, this.#router, chunk, bytes, start);
     if (chunk.count > 0) return { end: chunkEnd, replied: this.#runChunk(chunk) };
     chunk.release();
     if (publishes(reader)) return this.#publish(bytes, start, atOnce);

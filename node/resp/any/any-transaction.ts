@@ -12,7 +12,7 @@ import { parseInteger } from '../commands/command.ts';
 import { keysOf } from '../commands/command-keys.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import type { CommandReader } from './command-reader.ts';
-import { rememberScript, withSource } from './forwarded-scripts.ts';
+import { readSha, rememberScript, withSource } from './forwarded-scripts.ts';
 import { severalSlots } from './several-slots.ts';
 import { type SlotPart, type SplitCommand, splitCommand } from './split-command.ts';
 import { TransactionMemory } from './transaction-memory.ts';
@@ -20,7 +20,6 @@ import { TransactionMemory } from './transaction-memory.ts';
 /** A pattern with a complete `{tag}` before its special characters, or without any (transactions/list-keys.ts). */
 const patternOfOneSlot = /^(?:[^*?[\\{]*\{[^*?[\\}]+\}|[^*?[\\]*$)/;
 
-const shaLength = 40;
 const nothing = new Uint8Array(0);
 
 export interface QueuedCommand {
@@ -135,9 +134,9 @@ export class AnyTransaction {
     const { scripts, database } = this.#options;
     rememberScript(scripts, row, reader);
     if (this.#isAborted || !row.name.startsWith('EVALSHA')) return undefined;
-    const sha = Buffer.from(reader.argument(1).subarray(0, shaLength + 1)).toString('latin1');
+    const sha = readSha(reader);
     const name = `${reader.routingSlot(row, database)} ${sha}`;
-    const source = this.#sources.has(name) ? undefined : scripts.findForwarded(sha);
+    const source = this.#sources.has(name) ? undefined : scripts.findForwarded(sha)?.source;
     if (source === undefined) return undefined;
     this.#sources.add(name);
     return withSource(row, reader, source);

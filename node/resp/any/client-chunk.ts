@@ -73,6 +73,8 @@ export class ClientChunk {
   /** Number of commands of the client. */
   count = 0;
   hasScript = false;
+  /** Called when all commands have their replies. */
+  onAnswered: (() => void) | undefined;
   #options: ChunkOptions | undefined;
   readonly #parts: Part[] = [];
   #partCount = 0;
@@ -222,7 +224,10 @@ export class ClientChunk {
     // Merged replies are shorter than those that the router has counted.
     const heldBytes = isLast ? this.#heldBytes : Math.min(length, this.#heldBytes);
     this.#heldBytes -= heldBytes;
-    if (isLast) this.release();
+    if (isLast) {
+      this.onAnswered?.();
+      this.release();
+    }
     onReplies({ replies, length, heldBytes, rest: isLast ? undefined : this });
   }
 
@@ -271,6 +276,7 @@ export class ClientChunk {
     }
     this.count = 0;
     this.hasScript = false;
+    this.onAnswered = undefined;
     this.#partCount = 0;
     this.#delivered = 0;
     if (this.#splits.length > 0) this.#splits = [];

@@ -194,7 +194,7 @@ const script: ClusterCommand = async (call) => {
   const missing = words.slice(2).filter((_, index) => answers[index] === ':0');
   let hasLoaded = false;
   for (const sha of new Set(missing.map((name) => name.toString('latin1').toLowerCase()))) {
-    const source = cache.findSource(sha) ?? cache.findForwarded(sha);
+    const source = cache.findSource(sha) ?? cache.findForwarded(sha)?.source;
     if (source === undefined) continue;
     const load = ['SCRIPT', 'LOAD', source].map((text) => Buffer.from(text, 'latin1'));
     await runScriptCommand({ ...call, words: load });

@@ -89,7 +89,7 @@ function runStep({ runner, router }: StepsOptions, step: Buffer): Promise<Uint8A
   const { client, owner } = runner;
   const { protocol, database, isRedirected } = client;
   const chunk = ClientChunk.take();
-  readChunk(runner, chunk, step, 0);
+  readChunk(runner, router, chunk, step, 0);
   return new Promise((resolve) => {
     chunk.run({
       ...{ router, protocol, database, isRedirected, owner, keys: undefined },

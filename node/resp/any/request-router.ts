@@ -147,6 +147,13 @@ export class RequestRouter implements Forwarding {
     return number;
   }
 
+  /** The incarnation that leads the shard. Empty: this node. Undefined: it is unknown. */
+  incarnationOfLeader(shard: number): string | undefined {
+    if (this.services.engine.serving(shard).role !== 'elsewhere') return '';
+    const leader = this.#options.leaderOf(shard);
+    return this.connected.find((one) => nodeOf(one) === leader);
+  }
+
   /** All nodes that this one is connected to. */
   get connected(): readonly Incarnation[] {
     return this.#options.network?.connected ?? [];

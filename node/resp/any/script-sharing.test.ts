@@ -44,6 +44,28 @@ describe('scripts that clients run by their SHA-1', () => {
     }
   });
 
+  it('run at each node directly after one EVAL, in the order of the pipeline', async () => {
+    await using served = await serveAny(3, { shards: 3 });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const places = [['0'], ['1', 'a'], ['1', 'b'], ['1', 'c']];
+    for (const [index, first] of places.entries()) {
+      const script = `return KEYS[1] and redis.call("INCR", KEYS[1]) or 0 -- ${index}`;
+      client.command('EVAL', script, ...first).command('DEL', 'a', 'b', 'c');
+      for (const place of [...places, ...places]) client.command('EVALSHA', sha1(script), ...place);
+      const replies: string[] = [];
+      while (replies.length < 10) replies.push(String(await readReply(client)));
+      expect(replies.slice(2).join(' ')).to.equal('0 1 1 1 0 2 2 2');
+    }
+  });
+
+  it('run at the next leader, also if only the last one has ever run them', async () => {
+    await using served = await serveAny(3, { shards: 1 });
+    await using client = await RawClient.connect(served.ports[1] ?? 0);
+    await client.expect(['EVAL', source, '1', 'key', '1'], ':1\r\n');
+    served.lead(0, 2);
+    await client.expect(['EVALSHA', sha, '1', 'key', '1'], ':1\r\n');
+  });
+
   it('run in a transaction of the next leader, also if only the last one has ever run them', async () => {
     await using served = await serveAny(3, { shards: 1 });
     await using client = await RawClient.connect(served.ports[1] ?? 0);
