@@ -311,6 +311,9 @@ const THREAD_MOVED: usize = 40960;
 const THREAD_OPERATIONS: usize = 57344;
 /** Two structures of 128 bytes (collections/collection-access.ts). */
 export const THREAD_COLLECTIONS: usize = 18432;
+/** The counters of EXEC (transactions/transaction-budget.ts). */
+const THREAD_TRANSACTION_BUDGET: usize = 19456;
+export const TRANSACTION_BUDGET_BYTES: usize = 64;
 /** Two buffers for the longest compressed value. */
 const THREAD_TEXT: usize = 61440;
 const THREAD_OTHER_TEXT: usize = 78848;
@@ -412,6 +415,13 @@ export function collectionMemory(thread: Thread, index: u32): usize {
 export function treeMemory(thread: Thread): usize {
   return addressOf(thread) + THREAD_TREE;
 }
+/** Memory for the counters of EXEC. */
+// @ts-ignore: decorator
+@inline
+export function transactionBudgetMemory(thread: Thread): usize {
+  return addressOf(thread) + THREAD_TRANSACTION_BUDGET;
+}
+
 /** The commands of a run. */
 // @ts-ignore: decorator
 @inline
@@ -469,7 +479,9 @@ export function layoutHolds(): bool {
     THREAD_COUNTERS + (COMMANDS + STATISTICS_ROWS) * 16 <= THREAD_ARGUMENTS &&
     THREAD_ARGUMENTS + INLINE_ARGUMENTS * ARGUMENT_BYTES <= THREAD_JOIN &&
     THREAD_JOIN + 512 <= THREAD_PAGES && THREAD_PAGES + 1024 <= THREAD_COLLECTIONS &&
-    THREAD_COLLECTIONS + 256 <= THREAD_RUN && THREAD_RUN + RUN_COMMANDS * RUN_ENTRY_BYTES <= THREAD_GATHERED &&
+    THREAD_COLLECTIONS + 256 <= THREAD_TRANSACTION_BUDGET &&
+    THREAD_TRANSACTION_BUDGET + TRANSACTION_BUDGET_BYTES <= THREAD_RUN &&
+    THREAD_RUN + RUN_COMMANDS * RUN_ENTRY_BYTES <= THREAD_GATHERED &&
     THREAD_GATHERED + <usize>GATHERED_MAX * 8 <= THREAD_MOVED &&
     THREAD_MOVED + 512 + <usize>MOVED_MAX * sizeof<usize>() <= THREAD_OPERATIONS &&
     THREAD_OPERATIONS + <usize>SHARDS_MAX * 4 <= THREAD_TEXT &&

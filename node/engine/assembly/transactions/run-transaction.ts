@@ -6,20 +6,11 @@
  * - A transaction that only reads needs no mutex. All its commands use the same side of the shard.
  * - If a command has to wait, runs out of memory or finds the leadership changed, the whole queue is rolled back.
  *   Other errors are replies, as in Redis.
- * - A transaction can always do the work of one long command. Then it is in overtime: like a script, it continues with
- *   cheap commands until its processor time ends, and is rolled back then.
+ * - A transaction that works or writes too much is rolled back, too (transaction-budget.ts).
  * - The queue is kept until the writes are published. If that fails, EXEC runs again.
  */
 import {
   CMD_EXEC,
-  CMD_EXPIRE,
-  CMD_GET,
-  CMD_MSET,
-  CMD_PEXPIRE,
-  CMD_PUBLISH,
-  CMD_SET,
-  CMD_SPUBLISH,
-  COMMAND_ARGUMENTS_MAX,
   MESSAGE_EXEC_ABORT,
   MESSAGE_EXEC_ABORT_LENGTH,
   MESSAGE_EXEC_ARGUMENTS,
@@ -33,17 +24,10 @@ import {
   MESSAGE_LONG_TRANSACTION,
   MESSAGE_LONG_TRANSACTION_LENGTH,
   OUTPUT_SLACK_BYTES,
-  OVERTIME_CHECK_WORK,
-  OVERTIME_COMMAND_WORK_MAX,
-  OVERTIME_MICROSECONDS_MAX,
-  OVERTIME_SCRIPT_WORK_MAX,
-  SCRIPT_ENTRIES_MAX,
   STOP_LONG_VALUE,
   STOP_OUTPUT_FULL,
   STOP_PARK,
   TRANSACTION_REPLY_BYTES_MAX,
-  TRANSACTION_SCRIPT_WORK_MAX,
-  TRANSACTION_WRITTEN_BYTES_MAX,
 } from '../generated/constants';
 import {
   fail,
@@ -55,8 +39,7 @@ import {
   startWrite,
 } from '../commands/command-access';
 import { leadershipOf } from '../control';
-import { readCpuMicroseconds } from '../env';
-import { header, Thread } from '../arena-layout';
+import { Thread } from '../arena-layout';
 import { mayUseReserve } from '../memory/runs';
 import { executeQueued, setCommitted } from '../resp/execute';
 import { connectionOf, parseCommand, PARSED } from '../resp/parse';
@@ -69,6 +52,13 @@ import { dropBlob, makeBuffer } from '../twin/record';
 import { Shard, visibleSide } from '../twin/shard';
 import { hiddenSide, rollbackEntries } from '../twin/twin';
 import { endTransaction, isQueueing, NO_SLOT, Transaction, transactionOf } from './transaction';
+import {
+  chargeCommand,
+  chargeScript,
+  chargeWrites,
+  hasBudgetLeft,
+  resetBudget,
+} from './transaction-budget';
 import { isScript, STOP_AFTER_PUBLISHING, STOP_PUBLISH } from './queue-commands';
 import { isUnchanged } from './watch';
 
@@ -226,77 +216,39 @@ function runOrUndo(thread: Thread, transaction: Transaction, shard: Shard): i32 
   return result;
 }
 
-/** Whether a command takes so little time for each argument that only the length of the queue limits it. */
-function isShort(command: i32): bool {
-  const writes = command == CMD_SET || command == CMD_MSET;
-  return writes || command == CMD_GET || command == CMD_EXPIRE || command == CMD_PEXPIRE;
-}
-
-/** Returns how much of the `work` of the current command can be done in overtime. */
-function overtimeWorkOf(thread: Thread, work: u32): u32 {
-  const command = thread.command;
-  // Processor time doesn't limit the memory for messages.
-  if (command == CMD_PUBLISH || command == CMD_SPUBLISH) return 0;
-  return min(work, thread.argc + OVERTIME_COMMAND_WORK_MAX) - (isShort(command) ? thread.argc : 0);
-}
-
-/** Only the first call counts, so all runs of the queue share the overtime. */
-function beginOvertime(transaction: Transaction): void {
-  if (transaction.endsAtMicroseconds != 0) return;
-  transaction.endsAtMicroseconds = readCpuMicroseconds() + <f64>OVERTIME_MICROSECONDS_MAX;
-}
-
 /** Runs all commands once. Returns PROCEED, or why the queue must be rolled back. */
 function runCommands(thread: Thread, transaction: Transaction, shard: Shard, isWriter: bool): i32 {
-  let limit = thread.work + COMMAND_ARGUMENTS_MAX;
-  let scriptWorkLeft = TRANSACTION_SCRIPT_WORK_MAX;
-  let overtimeWork: u32 = 0;
-  let checkedWork = thread.work;
   const firstEntry = isWriter ? shard.logEntries : 0;
-  let scriptBytes: u64 = 0;
-  let written: u64 = 0;
+  resetBudget(thread);
   thread.out += writeArrayHeader(thread.out, transaction.commands);
   thread.position = transaction.queue;
   thread.end = transaction.queue + transaction.queueBytes;
   while (thread.position < thread.end) {
-    if (thread.out + REPLY_ROOM > thread.outLimit) return STOP_OUTPUT_FULL;
-    // The command was parsed before, so only the memory for its arguments can be missing.
-    if (parseCommand(thread) != PARSED) return OUT_OF_MEMORY;
-    const start = thread.out;
-    const garbage = thread.heldGarbage;
-    const work = thread.work;
-    const entries = isWriter ? shard.logEntries : 0;
-    const stop = executeQueued(thread);
-    if (stop != PROCEED && stop != REPLIED) return stop;
-    if (thread.errors != 0 && load<u32>(start) == OOM) return OUT_OF_MEMORY;
-    // All writes are in one batch, which must fit into a frame for the followers.
-    if (isWriter) written += writtenBytes(shard, entries);
-    if (written > <u64>header().valueBytesMax + TRANSACTION_WRITTEN_BYTES_MAX) return TOO_LONG;
-    thread.position = thread.next;
-    thread.work += thread.argc + ((thread.heldGarbage - garbage) >> 12);
-    // A transaction can't be interrupted. So it can do as much work as the longest command, and some that is short.
-    if (isShort(thread.command)) limit += thread.argc;
-    if (isScript(thread)) {
-      // All scripts are in one batch, so together they can write as much as one of them.
-      scriptBytes += thread.scriptBytes;
-      if (scriptBytes > <u64>header().valueBytesMax * 2) return TOO_LONG;
-      const scriptWork = thread.scriptWork - work + thread.argc;
-      const shortWork = min(scriptWork, scriptWorkLeft);
-      scriptWorkLeft -= shortWork;
-      limit += shortWork;
-      overtimeWork += min(scriptWork - shortWork, OVERTIME_SCRIPT_WORK_MAX);
-      // The additional work of scripts is always allowed, but it uses a part of the overtime.
-      if (scriptWorkLeft < TRANSACTION_SCRIPT_WORK_MAX - COMMAND_ARGUMENTS_MAX) beginOvertime(transaction);
-    } else {
-      overtimeWork += overtimeWorkOf(thread, thread.work - work);
-    }
-    if (thread.work <= limit || thread.position == thread.end) continue;
-    if (thread.work > limit + overtimeWork) return TOO_LONG;
-    if (isWriter && shard.logEntries - firstEntry > SCRIPT_ENTRIES_MAX) return TOO_LONG;
-    if (thread.work - checkedWork < OVERTIME_CHECK_WORK) continue;
-    beginOvertime(transaction);
-    if (readCpuMicroseconds() > transaction.endsAtMicroseconds) return TOO_LONG;
-    checkedWork = thread.work;
+    const result = runNextCommand(thread, shard, isWriter);
+    if (result != PROCEED) return result;
+    // After the last command, a rollback would save no time.
+    if (thread.position == thread.end) break;
+    if (!hasBudgetLeft(thread, isWriter ? shard.logEntries - firstEntry : 0)) return TOO_LONG;
   }
+  return PROCEED;
+}
+
+/** Runs the command at `thread.position`, and charges it to the budget. Returns the same as `runCommands`. */
+function runNextCommand(thread: Thread, shard: Shard, isWriter: bool): i32 {
+  if (thread.out + REPLY_ROOM > thread.outLimit) return STOP_OUTPUT_FULL;
+  // The command was parsed before, so only the memory for its arguments can be missing.
+  if (parseCommand(thread) != PARSED) return OUT_OF_MEMORY;
+  const start = thread.out;
+  const garbageBefore = thread.heldGarbage;
+  const workBefore = thread.work;
+  const entriesBefore = isWriter ? shard.logEntries : 0;
+  const stop = executeQueued(thread);
+  if (stop != PROCEED && stop != REPLIED) return stop;
+  if (thread.errors != 0 && load<u32>(start) == OOM) return OUT_OF_MEMORY;
+  if (isWriter && !chargeWrites(thread, writtenBytes(shard, entriesBefore))) return TOO_LONG;
+  thread.position = thread.next;
+  thread.work += thread.argc + ((thread.heldGarbage - garbageBefore) >> 12);
+  if (isScript(thread)) return chargeScript(thread, workBefore) ? PROCEED : TOO_LONG;
+  chargeCommand(thread, workBefore);
   return PROCEED;
 }
