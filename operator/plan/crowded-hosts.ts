@@ -100,10 +100,13 @@ interface Toleration {
   readonly effect?: string;
 }
 
-function tolerates({ key, operator, value = '', effect }: Toleration, taint: Taint): boolean {
+function tolerates(
+  { key = '', operator, value = '', effect = '' }: Toleration,
+  taint: Taint,
+): boolean {
   return (
-    (key === undefined || key === taint.key) &&
-    (effect === undefined || effect === taint.effect) &&
+    (key === '' || key === taint.key) &&
+    (effect === '' || effect === taint.effect) &&
     (operator === 'Exists' || value === (taint.value ?? ''))
   );
 }
