@@ -87,6 +87,11 @@ export const engineLimits = {
   /** Work between two readings of the clock, each of which is a system call. */
   overtimeCheckWork: 256,
   /**
+   * Processor time after the first script of a transaction, however little work was counted. Less: ordinary
+   * transactions fail on slow machines, or before the scripts are optimized.
+   */
+  transactionScriptMicrosecondsMax: 150_000,
+  /**
    * Additional work for the scripts of a transaction, which takes up to 20 ms. Laravel adds each job of a batch with a
    * script, and all of them in one transaction. Without this, it could add fewer than 300 jobs.
    */

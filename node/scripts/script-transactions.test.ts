@@ -44,9 +44,24 @@ describe('many scripts in a transaction', () => {
     const runner = makeRunner(harness);
     expect(repeatInTransaction(harness, 1000, words)).to.match(/^\*1000\r\n/);
     let readings = 0;
-    runner.readCpuMicroseconds = () => ++readings * 1000;
+    runner.readCpuMicroseconds = () => ++readings * 200;
     expect(repeatInTransaction(harness, 1000, words)).to.match(tooLong);
     expect(run(harness, ['GET', '{t}a'])).to.equal('$4\r\n1000\r\n');
+  });
+
+  it('are undone if they are much slower than their counted work', () => {
+    const harness = makeHarness();
+    let readings = 0;
+    makeRunner(harness).readCpuMicroseconds = () => ++readings * 10_000;
+    const words = ['EVAL', 'redis.call("incr", KEYS[1])', '1', '{t}a'];
+    expect(repeatInTransaction(harness, 20, words)).to.match(tooLong);
+    expect(repeatInTransaction(harness, 10, words)).to.match(/^\*10\r\n/);
+    expect(run(harness, ['GET', '{t}a'])).to.equal('$2\r\n10\r\n');
+  });
+
+  it('can return their own error that begins with OOM', () => {
+    const words = ['EVAL', 'return redis.error_reply("OOM quota")', '1', '{t}a'];
+    expect(repeatInTransaction(makeScripted(), 1, words)).to.equal('*1\r\n-OOM quota\r\n');
   });
 
   it('are undone if they compute for too long together', () => {

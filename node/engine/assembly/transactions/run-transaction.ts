@@ -23,6 +23,8 @@ import {
   MESSAGE_LONG_REPLY_LENGTH,
   MESSAGE_LONG_TRANSACTION,
   MESSAGE_LONG_TRANSACTION_LENGTH,
+  MESSAGE_OUT_OF_MEMORY,
+  MESSAGE_OUT_OF_MEMORY_LENGTH,
   OUTPUT_SLACK_BYTES,
   STOP_LONG_VALUE,
   STOP_OUTPUT_FULL,
@@ -44,6 +46,7 @@ import { mayUseReserve } from '../memory/runs';
 import { executeQueued, setCommitted } from '../resp/execute';
 import { connectionOf, parseCommand, PARSED } from '../resp/parse';
 import { REPLY_ROOM } from '../resp/command-runs';
+import { textAt } from '../resp/texts';
 import { replyNullArray, replyText, writeArrayHeader } from '../resp/write-reply';
 import { cellOfSlot, shardOfCell, sideOf } from '../twin/cell';
 import { writtenBytes } from '../twin/effects';
@@ -66,8 +69,6 @@ import { isUnchanged } from './watch';
 const LONG_REPLY_BYTES: u32 = 1 << 20;
 const OUT_OF_MEMORY: i32 = -3;
 const TOO_LONG: i32 = -4;
-/** `-OOM`, the start of an error. */
-const OOM: u32 = 0x4d4f4f2d;
 /** `-NOR`, the start of the error NOREPLICAS. */
 const NO_REPLICAS: u32 = 0x524f4e2d;
 
@@ -150,6 +151,7 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   let buffer: usize = 0;
   thread.transaction = 1;
   transaction.endsAtMicroseconds = 0;
+  transaction.scriptsEndAtMicroseconds = 0;
   let result = runOrUndo(thread, transaction, shard);
   while (result == STOP_OUTPUT_FULL && bytes < TRANSACTION_REPLY_BYTES_MAX) {
     if (buffer != 0) dropBlob(thread, buffer);
@@ -233,6 +235,12 @@ function runCommands(thread: Thread, transaction: Transaction, shard: Shard, isW
   return PROCEED;
 }
 
+/** Compares the whole reply at `start`, because a script's own error can begin with the same word. */
+function isOutOfMemory(thread: Thread, start: usize): bool {
+  const length = <usize>MESSAGE_OUT_OF_MEMORY_LENGTH;
+  return thread.out - start == length && memory.compare(start, textAt(MESSAGE_OUT_OF_MEMORY), length) == 0;
+}
+
 /** Runs the command at `thread.position`, and charges it to the budget. Returns the same as `runCommands`. */
 function runNextCommand(thread: Thread, shard: Shard, isWriter: bool): i32 {
   if (thread.out + REPLY_ROOM > thread.outLimit) return STOP_OUTPUT_FULL;
@@ -244,7 +252,7 @@ function runNextCommand(thread: Thread, shard: Shard, isWriter: bool): i32 {
   const entriesBefore = isWriter ? shard.logEntries : 0;
   const stop = executeQueued(thread);
   if (stop != PROCEED && stop != REPLIED) return stop;
-  if (thread.errors != 0 && load<u32>(start) == OOM) return OUT_OF_MEMORY;
+  if (thread.errors != 0 && isOutOfMemory(thread, start)) return OUT_OF_MEMORY;
   if (isWriter && !chargeWrites(thread, writtenBytes(shard, entriesBefore))) return TOO_LONG;
   thread.position = thread.next;
   thread.work += thread.argc + ((thread.heldGarbage - garbageBefore) >> 12);

@@ -18,6 +18,7 @@ import {
   OVERTIME_MICROSECONDS_MAX,
   OVERTIME_SCRIPT_WORK_MAX,
   SCRIPT_ENTRIES_MAX,
+  TRANSACTION_SCRIPT_MICROSECONDS_MAX,
   TRANSACTION_SCRIPT_WORK_MAX,
   TRANSACTION_WRITTEN_BYTES_MAX,
 } from '../generated/constants';
@@ -88,7 +89,7 @@ export function chargeCommand(thread: Thread, workBefore: u32): void {
   budget.overtimeWork += overtimeWorkOf(thread, thread.work - workBefore);
 }
 
-/** Counts a finished script. Returns false if the scripts have written too much. */
+/** Counts a finished script. Returns false if the scripts have written too much, or have taken too long. */
 export function chargeScript(thread: Thread, workBefore: u32): bool {
   const budget = budgetOf(thread);
   // All scripts are in one batch, so together they can write as much as one of them.
@@ -103,7 +104,17 @@ export function chargeScript(thread: Thread, workBefore: u32): bool {
   if (budget.scriptWorkLeft < TRANSACTION_SCRIPT_WORK_MAX - COMMAND_ARGUMENTS_MAX) {
     beginOvertime(transactionOf(thread));
   }
-  return true;
+  // In overtime, `hasBudgetLeft` reads the clock. After the last command, a rollback would save no time.
+  return thread.work > budget.workLimit || thread.position == thread.end || haveScriptsTimeLeft(transactionOf(thread));
+}
+
+/** The work of a script is only an estimate, and a transaction can repeat a slow one thousands of times. */
+function haveScriptsTimeLeft(transaction: Transaction): bool {
+  const now = readCpuMicroseconds();
+  if (transaction.scriptsEndAtMicroseconds == 0) {
+    transaction.scriptsEndAtMicroseconds = now + <f64>TRANSACTION_SCRIPT_MICROSECONDS_MAX;
+  }
+  return now <= transaction.scriptsEndAtMicroseconds;
 }
 
 /** Whether a command takes so little time for each argument that only the length of the queue limits it. */
