@@ -217,7 +217,7 @@ export const engineLimits = {
   listedBytesMax: 16_777_216,
   /**
    * Pages of a hash or set that HGETALL, HKEYS, HVALS and SMEMBERS send, in several steps. At first, one step pins all of
-   * them, in about 3 ms.
+   * them, in about 3 ms. A collection that has shrunk can have four times as many, and then takes that much longer.
    */
   readPagesMax: 16_384,
   /** Records that COPY makes of one collection. Each takes some microseconds, and COPY can't continue later. */

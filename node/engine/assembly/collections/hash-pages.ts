@@ -28,7 +28,7 @@ import { clearPage, Collection, collectionAt, mustFitPage, pageAt, pageLength, p
 /** The end of all places. */
 export const PLACES_END: u64 = 0x100000000;
 /** Pages join if their average length is less than this part of `COLLECTION_PAGE_BYTES`. */
-const JOIN_PARTS: u32 = 4;
+export const JOIN_PARTS: u32 = 4;
 
 /** Whether the pages of a type are those of this file. */
 // @ts-ignore: decorator

@@ -27,7 +27,7 @@ import { Shard } from '../twin/shard';
 import { Target } from './collection-access';
 import { replyArrayHeader, replyMapHeader, replySetHeader } from './collection-reply';
 import { copyLive, countGone, hasGone, liveBytes } from './field-expiry';
-import { selectFirst, selectNext } from './hash-pages';
+import { JOIN_PARTS, pagesFor, selectFirst, selectNext } from './hash-pages';
 import { itemEnd, textLength, textOf } from './page';
 import { collectionAt } from './page-records';
 import { toAddress } from '../memory/references';
@@ -46,7 +46,10 @@ export function needsPieces(thread: Thread, target: Target): bool {
 export function replyInPieces(thread: Thread, target: Target): i32 {
   if (thread.out != outputWindow(thread)) return STOP_OUTPUT_FULL;
   const state = collectionAt(target.collection);
-  if (state.nextPage > READ_PAGES_MAX) return fail(thread, MESSAGE_LONG_READ, MESSAGE_LONG_READ_LENGTH);
+  // A collection that has shrunk has more pages than it needs. The limit must not depend on its past.
+  if (pagesFor(state.bytes, state.elements) > READ_PAGES_MAX || state.nextPage > READ_PAGES_MAX * JOIN_PARTS) {
+    return fail(thread, MESSAGE_LONG_READ, MESSAGE_LONG_READ_LENGTH);
+  }
   thread.work += state.nextPage;
   const shard = changetype<Shard>(thread.shardAddress);
   const pieces = makeList(thread, state.nextPage);
