@@ -6,27 +6,46 @@ export interface MemoryNeeds {
   readonly connections: number | undefined;
   readonly usesTls: boolean;
   readonly hasVolume: boolean;
+  readonly budgetPercent: number;
   readonly scriptLimitFactor?: number | undefined;
 }
 
+const memory = limits.nodeMemory;
+
 /**
- * Returns the lowest memory limit with which a node can start, in MiB. A test compares it with the
- * memory budget of nodes. It can be a little too low, but never too high, so no cluster that works is
- * refused. Fewer connections than the default count as the default.
+ * Returns the lowest memory limit with which a node can start, in MiB. The operator can't import the
+ * memory budget of nodes, so a test compares both.
  */
-export function leastMemoryMebibytes({
-  threads,
-  connections = 0,
-  usesTls,
-  hasVolume,
-  scriptLimitFactor = 1,
-}: MemoryNeeds): number {
-  const { nodeMebibytes, threadMebibytes, volumeMebibytes, tls, connectionKibibytes } = limits;
-  const further = Math.max(0, connections - limits.connectionsIncluded);
-  const forClients = usesTls
-    ? tls.nodeMebibytes + tls.threadMebibytes * threads
-    : (further * connectionKibibytes) / 1024;
-  const forVolume = hasVolume ? volumeMebibytes : 0;
-  const forThread = threadMebibytes + limits.scriptFactorMebibytes * (scriptLimitFactor - 1);
-  return Math.ceil(nodeMebibytes + forThread * threads + forClients + forVolume);
+export function leastMemoryMebibytes(needs: MemoryNeeds): number {
+  let limit = Math.max(memory.limitMebibytesMin, leastMebibytesForPercent(needs.budgetPercent));
+  // Some parts grow with the limit. They take less than half of it, so few rounds are enough.
+  for (;;) {
+    const needed = Math.ceil(reservedMebibytes(limit, needs) + memory.dataMebibytesMin);
+    if (needed <= limit) return limit;
+    limit = needed;
+  }
+}
+
+/** Returns the lowest memory limit of which this percentage is enough for data. */
+export function leastMebibytesForPercent(budgetPercent: number): number {
+  return Math.ceil((memory.dataMebibytesMin * 100) / budgetPercent);
+}
+
+/** Returns the part of a limit that a node reserves for everything but data. Both are in MiB. */
+function reservedMebibytes(limit: number, needs: MemoryNeeds): number {
+  const { threads, connections = memory.defaultConnections, scriptLimitFactor = 1 } = needs;
+  const sizeOf = (part: { share: number; mebibytesMax: number }, count = 1): number =>
+    Math.min(limit * part.share, part.mebibytesMax * count);
+  return [
+    memory.processMebibytes,
+    threads * (memory.threadMebibytes + memory.scriptFactorMebibytes * (scriptLimitFactor - 1)),
+    needs.hasVolume ? memory.volumeMebibytes : 0,
+    needs.usesTls
+      ? sizeOf(memory.tlsConnections, connections)
+      : (connections * memory.connectionKibibytes) / 1024,
+    sizeOf(memory.grpcConnections, connections),
+    Math.max(sizeOf(memory.calls), memory.messagesMebibytes) + memory.messagesMebibytes,
+    ...Object.values(memory.ofNode).map((part) => sizeOf(part)),
+    ...Object.values(memory.ofThreads).map((part) => sizeOf(part, threads)),
+  ].reduce((sum, mebibytes) => sum + mebibytes);
 }

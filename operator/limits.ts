@@ -304,23 +304,38 @@ export const limits = {
   /** After a split, the load of both parts must be measured before the next one. */
   splitPauseMs: 600_000,
 
-  /**
-   * Memory that a node needs to start: for itself, and for each data thread (least-memory.ts). The CRD
-   * checks both.
-   */
-  nodeMebibytes: 358,
-  threadMebibytes: 52,
-  /** More for each thread and each step of `scriptLimitFactor`. */
-  scriptFactorMebibytes: 96,
-  /** The promise for each such step. It has five heartbeats, and a script should delay at most one. */
+  /** The memory budget of a node (node/server/memory-budget.ts). least-memory.test.ts compares both. */
+  nodeMemory: {
+    limitMebibytesMin: 512,
+    dataMebibytesMin: 64,
+    /** The process, `rdb`, and the main thread's part of the arena. */
+    processMebibytes: 121.25,
+    threadMebibytes: 41.25,
+    /** More for each thread and each step of `scriptLimitFactor`. */
+    scriptFactorMebibytes: 96,
+    volumeMebibytes: 26.25,
+    /** Two of the longest gRPC messages. Calls have at least this room, and their copies too. */
+    messagesMebibytes: 34.125,
+    defaultConnections: 10_000,
+    connectionKibibytes: 4,
+    /** The following parts have a share of the limit, up to a maximum for each node, connection or thread. */
+    calls: { share: 1 / 32, mebibytesMax: 256 },
+    tlsConnections: { share: 1 / 8, mebibytesMax: 80 / 1024 },
+    grpcConnections: { share: 1 / 64, mebibytesMax: 24 / 1024 },
+    ofNode: {
+      replication: { share: 7 / 64, mebibytesMax: 448 },
+      snapshots: { share: 1 / 128, mebibytesMax: 16 },
+      arenaMap: { share: 1 / 200, mebibytesMax: 16_384 / 200 },
+    },
+    ofThreads: {
+      input: { share: 1 / 64, mebibytesMax: 64 },
+      output: { share: 1 / 32, mebibytesMax: 64 },
+      publications: { share: 1 / 256, mebibytesMax: 32 },
+      subscriptions: { share: 1 / 128, mebibytesMax: 32 },
+    },
+  },
+  /** The promise for each step of `scriptLimitFactor`. It has five heartbeats, and a script should delay at most one. */
   scriptFactorPromiseMs: 250,
-  /** What a node with TLS needs in addition. */
-  tls: { nodeMebibytes: 5, threadMebibytes: 10 },
-  /** What a node with a volume needs in addition. */
-  volumeMebibytes: 32,
-  /** `nodeMebibytes` contains the memory of so many connections. Each further one needs more. */
-  connectionsIncluded: 10_000,
-  connectionKibibytes: 4.5,
   /**
    * Size of a volume in multiples of the memory limit. The log has at most twice the data before it is
    * compacted (node/persistence/limits.ts). The CRD checks the same value.

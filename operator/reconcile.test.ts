@@ -260,7 +260,18 @@ describe('reconcile', () => {
       status: 'False',
       reason: 'Invalid',
     });
-    expect(world.condition('ConfigurationValid')?.message).to.contain('at least 774Mi');
+    expect(world.condition('ConfigurationValid')?.message).to.contain('at least 775Mi');
+  });
+
+  it('reports a percentage that leaves too little memory for data', async () => {
+    world.create({
+      resources: { limits: { memory: '512Mi' } },
+      memory: { budgetPercent: 10, whenFull: 'Refuse' },
+    });
+    await world.settle();
+    expect(world.condition('ConfigurationValid')?.message).to.contain(
+      'at least 640Mi for a memory.budgetPercent of 10',
+    );
   });
 
   it('retries after errors, and reports them only if they persist', async () => {

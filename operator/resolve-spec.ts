@@ -1,6 +1,6 @@
 /** Fills in spec fields that depend on other fields, and validates the spec. */
 import type { ExternalAddresses } from '@r-db/proto/external-addresses.ts';
-import { leastMemoryMebibytes } from './least-memory.ts';
+import { leastMebibytesForPercent, leastMemoryMebibytes } from './least-memory.ts';
 import { limits } from './limits.ts';
 import { unitsRoundedUp } from './quantity.ts';
 import type { RDbCluster, RDbClusterSpec, TotalLoss } from './rdbcluster.ts';
@@ -112,8 +112,9 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
     );
   }
   const connections = spec.clients?.maxConnections;
+  const { budgetPercent } = spec.memory;
   const neededMebibytes = leastMemoryMebibytes({
-    ...{ threads, connections, scriptLimitFactor },
+    ...{ threads, connections, scriptLimitFactor, budgetPercent },
     usesTls: certificateSecretOf(cluster) !== undefined,
     hasVolume: spec.persistence?.mode === 'Log',
   });
@@ -124,9 +125,11 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
       ...(connections === undefined ? [] : ['clients.maxConnections']),
       ...(scriptLimitFactor > 1 ? ['scriptLimitFactor'] : []),
     ].join(' or ');
-    problems.push(
-      `resources.limits.memory must be at least ${neededMebibytes}Mi for ${needs}: raise it, or set ${remedies} lower`,
-    );
+    const advice =
+      neededMebibytes === leastMebibytesForPercent(budgetPercent)
+        ? `a memory.budgetPercent of ${budgetPercent}: raise one of them`
+        : `${needs}: raise it, or set ${remedies} lower`;
+    problems.push(`resources.limits.memory must be at least ${neededMebibytes}Mi for ${advice}`);
   }
   const shards = status?.shards?.total ?? spec.shards;
   if (spec.persistence?.mode === 'Log' && shards > spec.shards) {

@@ -118,7 +118,7 @@ spec:
                     !has(self.threads) || !has(self.resources.limits) || !('memory' in self.resources.limits)
                     || !isQuantity(string(self.resources.limits['memory']))
                     || quantity(string(self.resources.limits['memory'])).asApproximateFloat()
-                    >= double(358 + 52 * self.threads) * 1048576.0
+                    >= double(355 + 52 * self.threads) * 1048576.0
                   message: >-
                     resources.limits.memory is too small for so many threads: each thread needs 52 MiB, and
                     each node another 358 MiB; raise the limit or lower threads
