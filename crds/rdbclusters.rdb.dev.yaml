@@ -121,7 +121,7 @@ spec:
                     >= double(355 + 52 * self.threads) * 1048576.0
                   message: >-
                     resources.limits.memory is too small for so many threads: each thread needs 52 MiB, and
-                    each node another 358 MiB; raise the limit or lower threads
+                    each node another 355 MiB; raise the limit or lower threads
                 - rule: >-
                     !has(self.hibernate) || !self.hibernate || (has(self.persistence) && self.persistence.mode == 'Log')
                   message: >-
@@ -2233,7 +2233,9 @@ spec:
                 scriptLimitFactor:
                   description: >-
                     Multiplies the time (50 ms) and the memory (2 MiB) of a script, and the time of a transaction.
-                    Default: 1. Each further step takes 96 MiB for each data thread from the memory for data.
+                    Default: 1. Each further step takes up to 96 MiB for each data thread from the memory for data.
+                    So raise resources.limits.memory in the same change, by 125 MiB for each step and thread (150 MiB with TLS).
+                    The operator doesn't check whether the data still fits.
                     failover.promiseMilliseconds must be at least 250 times this factor. A change replaces all pods, one at a time.
                   type: integer
                   format: int32

@@ -374,7 +374,7 @@ export const settings = {
     max: limits.scriptLimitFactorMax,
     fallback: 1,
     meaning:
-      'Multiplies the time and the memory of a script, and the time of a transaction. A promise should have 250 ms times this factor.',
+      'Multiplies the time and the memory of a script, and the time of a transaction. A promise should have 250 ms times this factor. A higher factor needs a higher memory limit.',
   }),
   connectionsMax: integer({
     name: 'RDB_CONNECTIONS_MAX',

@@ -29,7 +29,9 @@ describe('the factor of the limits of scripts', () => {
       }
       return run(harness, ['EVAL', 'return redis.call("ZRANGE", KEYS[1], 0, -1)', '1', 'due']);
     };
-    expect(readBacklog(1)).to.match(/more than 2 MiB .* raise scriptLimitFactor/);
+    expect(readBacklog(1)).to.match(
+      /more than 2 MiB .* raise scriptLimitFactor and the memory limit/,
+    );
     expect(readBacklog(2)).to.match(/^\*3000\r/);
   }).timeout(30_000);
 

@@ -3,7 +3,7 @@ import { scriptLimits } from './limits.ts';
 
 export type ScriptBounds = ReturnType<typeof makeScriptBounds>;
 
-const advice = 'do less in one script, or raise scriptLimitFactor';
+const advice = 'do less in one script, or raise scriptLimitFactor and the memory limit';
 
 export function makeScriptBounds(factor: number) {
   const cpuMicrosecondsMax = scriptLimits.cpuMicrosecondsMax * factor;
