@@ -89,5 +89,8 @@ describe('docs/backup.md', function () {
     const restore = 'rdb backup restore ./backups --replace';
     expect((await run(restore)).err).to.contain('it is encrypted: give its key');
     expect((await run(`${restore} --key-file backup.key`)).out).to.match(/^2 keys restored/);
+    await run('rdb backup create ./plain');
+    const { err } = await run('rdb backup restore ./plain --replace --key-file backup.key');
+    expect(err).to.contain('somebody may have replaced it');
   });
 });

@@ -100,7 +100,9 @@ export async function readManifest(
   if (manifest.format !== 1) throw refuse('a newer version of r_db has made it');
   if (manifest.isEncrypted && key === undefined) throw refuse('it is encrypted: give its key');
   if (!manifest.isEncrypted && key !== undefined) {
-    throw refuse('it is not encrypted: leave out the key');
+    throw refuse(
+      'it is not encrypted, so somebody may have replaced it: leave out the key only if you made it without one',
+    );
   }
   if (key !== undefined && !isEqual(sign(manifest, key), signature ?? '')) {
     throw refuse('the key is wrong, or somebody has changed the manifest');
