@@ -17,7 +17,8 @@ export class FolderStore implements BackupStore {
   async write(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     const path = join(this.name, name);
     await mkdir(dirname(path), { recursive: true });
-    const file = await open(path + partial, 'w');
+    // The group can read, because the Job of a restore can have another user with the same fsGroup.
+    const file = await open(path + partial, 'w', 0o640);
     try {
       for await (const chunk of content) await file.writeFile(chunk);
       await file.sync();

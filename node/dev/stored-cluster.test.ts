@@ -1,6 +1,6 @@
 /** Tests that the data of a local cluster survives the end of all its processes. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -82,6 +82,11 @@ describe('a local cluster with stored data', function () {
     } finally {
       client.disconnect();
     }
+  });
+
+  it('hides the seed of the hash function from other users', async () => {
+    await using _stored = await StoredCluster.open({ folder, nodes: ['local-0'], shards });
+    expect(statSync(join(folder, 'cluster.json')).mode & 0o777).to.equal(0o600);
   });
 
   it('refuses a folder in use, of another size, and one that is none', async () => {

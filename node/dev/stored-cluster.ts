@@ -239,7 +239,7 @@ function readText(path: string): string | undefined {
 /** After a failure, the file has either its old or its new content. */
 function replaceFile(path: string, text: string): void {
   const next = `${path}.new`;
-  writeFileSync(next, text, { flush: true });
+  writeFileSync(next, text, { flush: true, mode: 0o600 });
   renameSync(next, path);
   // Otherwise a power failure can undo the renaming, but not later changes of the file.
   const folder = openSync(dirname(path), 'r');
