@@ -6,6 +6,8 @@ import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createServer as createTlsServer } from 'node:tls';
+import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { MissingObjectError } from './backup-store.ts';
@@ -118,6 +120,15 @@ describe('the S3 store', function () {
     ]);
     await fake.store.write('long', chunks(s3PartBytes + 1));
     expect(answers).to.deep.equal([]);
+  });
+
+  it('names the settings for a private authority at once', async () => {
+    const { certificate: cert, key } = makeAuthority().issue('store');
+    await using secure = createTlsServer({ cert, key }).listen(0, '127.0.0.1');
+    await once(secure, 'listening');
+    const { port } = secure.address() as AddressInfo;
+    const store = new S3Store({ ...options, endpoint: `https://127.0.0.1:${port}` });
+    expect(await store.list().catch(String)).to.match(/NODE_EXTRA_CA_CERTS.*spec.jobs.ca/);
   });
 
   it('repeats a list that ends early', async () => {

@@ -1,5 +1,6 @@
 /** Backups in a bucket of S3, or of another store with its API. */
 import { createHash } from 'node:crypto';
+import { isUnknownIssuer } from '@r-db/client/tls-settings.ts';
 import { AwsClient } from 'aws4fetch';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { BackupError } from './errors.ts';
@@ -157,6 +158,11 @@ export class S3Store implements BackupStore {
         .catch((error: Error) => error);
       const hasAnswer = !(answer instanceof Error);
       if (hasAnswer && answer.status < 300) return answer;
+      if (!hasAnswer && isUnknownIssuer(answer.cause)) {
+        throw new BackupError(
+          `the certificate of ${this.name} has an unknown issuer: name its file in NODE_EXTRA_CA_CERTS, or set spec.jobs.ca on Kubernetes`,
+        );
+      }
       if (attempt === s3AttemptsMax || !isTemporary(answer)) {
         if (hasAnswer) throw this.#refused(answer.status, String(answer.content));
         const { message, cause } = answer;

@@ -15,8 +15,8 @@ export interface TlsOptions {
   /** Certificate of this client, if the nodes require one, with its key. */
   readonly certificate?: string | Uint8Array;
   readonly key?: string | Uint8Array;
-  /** A certificate with this DNS name is valid for each node, also if it lacks the name of that node. */
-  readonly alternativeName?: string;
+  /** A certificate with this DNS name, or one of these, is valid for each node, also if it lacks the name of that node. */
+  readonly alternativeName?: string | readonly string[];
 }
 
 /** How to connect to all nodes of a cluster. */

@@ -31,6 +31,13 @@ export function nameCheckOf({ alternativeName }: TlsOptions) {
   return (host: string, certificate: PeerCertificate): Error | undefined => {
     const error = checkServerIdentity(host, certificate);
     if (error === undefined || alternativeName === undefined) return error;
-    return checkServerIdentity(alternativeName, certificate) === undefined ? undefined : error;
+    const isValid = (name: string) => checkServerIdentity(name, certificate) === undefined;
+    return [alternativeName].flat().some(isValid) ? undefined : error;
   };
 }
+
+/** Whether a connection has failed because no trusted authority has issued the server's certificate. */
+export const isUnknownIssuer = (error: unknown): boolean =>
+  error instanceof Error &&
+  'code' in error &&
+  /SELF_SIGNED_CERT|UNABLE_TO_GET_ISSUER|UNABLE_TO_VERIFY_LEAF/.test(String(error.code));

@@ -19,6 +19,9 @@ export interface CommandContext {
     readonly url: string | undefined;
     /** File with the issuer of its certificate. Undefined: one that Node.js trusts. */
     readonly ca: string | undefined;
+    /** Files with a certificate that it requires of its clients, and with the key. */
+    readonly certificate: string | undefined;
+    readonly key: string | undefined;
     /** The cluster takes over when this file contains `true`. Undefined: when somebody presses Enter. */
     readonly cutOverFile: string | undefined;
     /** HTTP port with the progress. Undefined: none. */

@@ -1,6 +1,7 @@
 /** `rdb import`: writes the keys of Redis or Valkey into the cluster. */
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
 import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter } from '../import/cluster-writer.ts';
@@ -85,7 +86,7 @@ async function importFile(file: string, { client, context, report }: Import): Pr
 
 async function importLive(url: string, { client, context, report }: Import): Promise<void> {
   const { args, output, timeoutMs, signal, openInput, importFrom } = context;
-  const address = parseSourceAddress(url, await readIssuer(importFrom.ca));
+  const address = parseSourceAddress(url, await readCertificates(importFrom));
   if (address === undefined) {
     throw new UsageError(urlForm);
   }
@@ -120,13 +121,24 @@ async function importLive(url: string, { client, context, report }: Import): Pro
   }
 }
 
-async function readIssuer(file: string | undefined): Promise<TlsOptions> {
-  if (!file) return {};
+async function readCertificates(files: CommandContext['importFrom']): Promise<TlsOptions> {
+  const read = (file: string, variable: string): Promise<string> =>
+    readFile(file, 'utf8').catch(({ message }: Error) => {
+      throw new UsageError(`can't read the file of ${variable}: ${message}`);
+    });
+  const trust = files.ca ? { ca: await read(files.ca, 'RDB_IMPORT_CA') } : {};
+  if (!files.certificate && !files.key) return trust;
+  const both = 'RDB_IMPORT_CERTIFICATE and RDB_IMPORT_KEY';
+  if (!files.certificate || !files.key) throw new UsageError(`${both} must be set together`);
+  const certificate = await read(files.certificate, 'RDB_IMPORT_CERTIFICATE');
+  const key = await read(files.key, 'RDB_IMPORT_KEY');
   try {
-    return { ca: await readFile(file, 'utf8') };
+    createSecureContext({ cert: certificate, key });
   } catch (error) {
-    throw new UsageError(`can't read the file of RDB_IMPORT_CA: ${(error as Error).message}`);
+    const why = (error as Error).message;
+    throw new UsageError(`${both} must name a certificate and its key in the format PEM: ${why}`);
   }
+  return { ...trust, certificate, key };
 }
 
 function warnOfSentinels(output: Output, sources: ImportReport['sources']): void {

@@ -2,6 +2,7 @@
 
 import type { Readable } from 'node:stream';
 import { formatAddress } from '../addresses.ts';
+import { SourceError } from '../import/connect-source.ts';
 import { timeoutMsDefault } from '../limits.ts';
 import { chooseAccess, parseTarget } from '../login.ts';
 import manifest from '../package.json' with { type: 'json' };
@@ -114,6 +115,8 @@ async function runOnCluster(
       importFrom: {
         url: environment['RDB_IMPORT_URL'],
         ca: environment['RDB_IMPORT_CA'],
+        certificate: environment['RDB_IMPORT_CERTIFICATE'],
+        key: environment['RDB_IMPORT_KEY'],
         cutOverFile: environment['RDB_IMPORT_CUT_OVER_FILE'],
         progressPort: environment['RDB_IMPORT_PROGRESS_PORT'],
         resultFile: environment['RDB_RESULT_FILE'],
@@ -198,6 +201,7 @@ function reportError(
   }
   if (!(error instanceof RdbError)) throw error;
   output.error(`${program} ${name}: ${error.message}`);
+  if (error instanceof SourceError) return exitCodeOf(error);
   if (error.reason === 'UNAUTHENTICATED') {
     output.error('Set RDB_PASSWORD, and RDB_USER for another user than "default".');
   }

@@ -1,10 +1,11 @@
 /** Copies the data of a live server, follows its changes, and lets the cluster take over. */
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
-import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
+import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
 import { compareSamples } from './compare-samples.ts';
+import { connectSource } from './connect-source.ts';
 import type { CutOver } from './cut-over.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { importKeys } from './import-keys.ts';
@@ -39,7 +40,7 @@ export async function followServer(
 ): Promise<void> {
   const { writer, report, cutOver, replaces } = options;
   await using link = opened;
-  await using source = await RedisConnection.open(address, options);
+  await using source = await connectSource(address, options);
   const progress = report.addSource(source.name);
   progress.hasSentinels = await hasSentinels(source);
   const expiring = new ExpiringKeys();

@@ -1,7 +1,8 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
 import { RdbError } from '../rdb-error.ts';
-import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
+import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
+import { connectSource, SourceError } from './connect-source.ts';
 import { CutOver } from './cut-over.ts';
 import { type FollowOptions, followServer } from './follow-server.ts';
 import { ReplicationLink } from './replication-link.ts';
@@ -89,9 +90,13 @@ export async function findMasters(
   address: RedisAddress,
   options: ConnectOptions,
 ): Promise<readonly Master[]> {
-  await using source = await RedisConnection.open(address, options);
-  const information = String(await ask(source, 'INFO', 'cluster'));
-  if (!/^cluster_enabled:1/m.test(information)) {
+  await using source = await connectSource(address, options);
+  const information = await ask(source, 'INFO', 'cluster').catch((error: unknown) => {
+    // Without a login, only the first command shows that the source refuses the connection.
+    const isBroken = error instanceof RdbError && error.reason === 'OUTCOME_UNKNOWN';
+    throw isBroken ? new SourceError(error, address) : error;
+  });
+  if (!/^cluster_enabled:1/m.test(String(information))) {
     requireMaster(await ask(source, 'INFO', 'replication'));
     return [address];
   }
@@ -106,14 +111,25 @@ export async function findMasters(
   const masters = new Map<string, RedisAddress>();
   const owners: string[] = [];
   for (const [first, last, master] of ranges) {
-    const [host, port, id] = master as readonly Reply[];
+    const [host, port, id, details] = master as readonly Reply[];
     owners.push(`${first}-${last} ${id}`);
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };
-    masters.set(`${found.host}:${found.port}`, found);
+    masters.set(`${found.host}:${found.port}`, { ...found, tls: tlsOfMaster(address, details) });
   }
   const slotOwners = owners.sort().join();
   return [...masters.values()].map((master) => ({ ...master, slotOwners }));
+}
+
+/**
+ * Masters usually announce IP addresses, which certificates lack. So the name in the URL is also valid, and
+ * the `hostname` in the details of CLUSTER SLOTS. A verified server has sent these.
+ */
+function tlsOfMaster({ host, tls }: RedisAddress, details: Reply | undefined): RedisAddress['tls'] {
+  if (tls === undefined) return undefined;
+  const words = Array.isArray(details) ? details.map(String) : [];
+  const announced = words.filter((_, index) => index % 2 === 1 && words[index - 1] === 'hostname');
+  return { ...tls, alternativeName: [host, ...announced] };
 }
 
 async function ask(source: RedisConnection, ...words: readonly string[]): Promise<Reply> {

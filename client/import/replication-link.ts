@@ -4,13 +4,10 @@
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
-import {
-  type RedisAddress,
-  RedisConnection,
-  type ServerStream,
-} from '../redis/redis-connection.ts';
+import type { RedisAddress, RedisConnection, ServerStream } from '../redis/redis-connection.ts';
 import { ReplyError, ReplyParser } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
+import { connectSource } from './connect-source.ts';
 import { acknowledgeMs, reconnectMs, reconnectsMax } from './limits.ts';
 
 interface LinkOptions {
@@ -130,7 +127,7 @@ export class ReplicationLink implements AsyncDisposable {
   async #connect(): Promise<void> {
     await this.#connection?.[Symbol.asyncDispose]();
     this.#stream = undefined;
-    const connection = await RedisConnection.open(this.#address, this.#options);
+    const connection = await connectSource(this.#address, this.#options);
     this.#connection = connection;
     await connection.call('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
     await connection.call('REPLCONF', 'version', valkeyVersion).catch((error: unknown) => {

@@ -1,6 +1,7 @@
 /** Copies the keys of a server that accepts no replicas, as many hosted services do. */
-import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
+import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
+import { connectSource } from './connect-source.ts';
 import type { FollowOptions } from './follow-server.ts';
 import { commandsOf } from './key-commands.ts';
 import { scannedKeys } from './limits.ts';
@@ -9,7 +10,7 @@ import { decodeKey, expiryOf, type SourceKey } from './source-keys.ts';
 /** Resolves when the cluster has all keys. Changes during the copy can be missing. */
 export async function scanServer(address: RedisAddress, options: FollowOptions): Promise<void> {
   const { writer, report } = options;
-  await using source = await RedisConnection.open(address, options);
+  await using source = await connectSource(address, options);
   const progress = report.addSource(source.name);
   progress.warning = 'it accepts no replicas, so writes during the copy can be missing';
   const keyspace = String(await source.call('INFO', 'keyspace'));

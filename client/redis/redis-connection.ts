@@ -70,7 +70,7 @@ export class RedisConnection implements AsyncDisposable {
       socket.destroy();
       signal.throwIfAborted();
       const why = until.aborted ? `no answer within ${timeoutMs} ms` : messageOf(error);
-      throw new RdbError('UNAVAILABLE', `can't connect to ${name}: ${why}`);
+      throw new RdbError('UNAVAILABLE', `can't connect to ${name}: ${why}`, { cause: error });
     }
     socket.setNoDelay(true);
     const connection = new RedisConnection(socket, name);

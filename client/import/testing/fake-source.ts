@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 import { CommandBuffer, type Words } from '../../redis/command-buffer.ts';
 import { type Reply, ReplyParser } from '../../redis/reply-parser.ts';
 
@@ -26,7 +26,7 @@ export interface FakeSourceOptions {
   /** It behaves like a hosted service. */
   readonly refusesReplicas?: true;
   /** The server's certificate with its key. */
-  readonly tls?: { readonly cert: string; readonly key: string };
+  readonly tls?: TlsOptions;
 }
 
 export class FakeSource implements AsyncDisposable {
