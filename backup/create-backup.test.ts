@@ -1,10 +1,15 @@
 /** Tests which shards a backup reads, and which backups it keeps, without a cluster. */
+import { mkdtempDisposable, readdir } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import type { Client } from '@r-db/client/rdb-client.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
 import type { ReadShardResponse } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { createBackup } from './create-backup.ts';
+import { FolderStore } from './folder-store.ts';
 import { deleteOldBackups } from './retention.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 
@@ -65,6 +70,36 @@ describe('a backup', () => {
       ];
       expect(slots).to.deep.equal([[0, 8_191], ...(isReadBefore ? [[8_192, 16_383]] : upper)]);
     }
+  });
+
+  it('deletes its files if the volume becomes full, and names the place', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    for (const failing of ['shard-0', 'manifest.json']) {
+      await using folder = await mkdtempDisposable(join(tmpdir(), 'rdb-store-'));
+      const store = new FolderStore(folder.path);
+      const write = store.write.bind(store);
+      await write('other/shard-0', Readable.from([]));
+      async function* fail(): AsyncGenerator<Uint8Array> {
+        yield Buffer.from('start');
+        throw Object.assign(new Error('ENOSPC'), { syscall: 'write' });
+      }
+      store.write = (name, content) => write(name, name.endsWith(failing) ? fail() : content);
+      const failure = await createBackup({ client, store, signal }).catch(String);
+      expect(await readdir(folder.path)).to.deep.equal(['other']);
+      expect(failure).to.contain(folder.path).and.contain('ENOSPC');
+    }
+  });
+
+  it('keeps its files after a failure if the store has its manifest', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    const store = new MemoryStore();
+    const write = store.write.bind(store);
+    store.write = async (name, content) => {
+      await write(name, content);
+      if (name.endsWith('manifest.json')) throw new Error('no answer');
+    };
+    expect(await createBackup({ client, store, signal }).catch(String)).to.contain('no answer');
+    expect(await store.list()).to.have.length(2);
   });
 
   it('replaces the oldest ones of its cluster, and incomplete ones', async () => {

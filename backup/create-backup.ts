@@ -13,6 +13,7 @@ import { encrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
 import { attemptsMax, retryMs, shardsAtOnce } from './limits.ts';
 import { type Manifest, type ShardObject, writeManifest } from './manifest.ts';
+import { deleteIncompleteBackup } from './retention.ts';
 import { encodeShard } from './shard-file.ts';
 
 export interface BackupOptions {
@@ -32,10 +33,26 @@ export interface CreatedBackup {
 
 /** Returns the name of the backup. Throws BackupError or RdbError if it could not be completed. */
 export async function createBackup(options: BackupOptions): Promise<CreatedBackup> {
-  const { client, store, key, signal } = options;
-  const { cluster, clusterId, version } = client.topology();
+  const { client, store, signal } = options;
+  const { cluster } = client.topology();
   const startedAt = new Date().toISOString();
   const name = `${cluster}-${startedAt.replace(/\.\d+/, '').replaceAll(':', '-')}`;
+  try {
+    return await writeBackup(options, { name, startedAt });
+  } catch (error) {
+    // A signal must end the program at once. If the store still fails, a later backup deletes the files.
+    if (!signal.aborted) await deleteIncompleteBackup(store, name).catch(() => undefined);
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    throw new BackupError(`can't write to ${store.name}: ${error.message}`);
+  }
+}
+
+async function writeBackup(
+  options: BackupOptions,
+  { name, startedAt }: { readonly name: string; readonly startedAt: string },
+): Promise<CreatedBackup> {
+  const { client, store, key, signal } = options;
+  const { cluster, clusterId, version } = client.topology();
   const written: ShardObject[] = [];
   for (let attempt = 1; !isWhole(written); attempt++) {
     if (attempt > attemptsMax) throw new BackupError('shards are being split: try again later');

@@ -42,6 +42,13 @@ export async function deleteOldBackups(
   return old;
 }
 
+/** Deletes the files of a backup that has failed. It is complete if only the answer for its manifest was lost. */
+export async function deleteIncompleteBackup(store: BackupStore, backup: string): Promise<void> {
+  const objects = (await store.list()).filter((name) => name.startsWith(`${backup}/`));
+  if (objects.includes(manifestOf(backup))) return;
+  for (const name of objects) await store.remove(name);
+}
+
 /** `earlier`: the complete backups before the newest, the oldest first. */
 async function findSurplus(
   store: BackupStore,
