@@ -82,6 +82,19 @@ describe('docs/backup.md', function () {
     expect(bytes).to.be.above(100);
   });
 
+  it('does not count a refused key as restored', async () => {
+    await redis.set('long', 'x'.repeat(2_000));
+    await run('rdb backup create ./refused');
+    await redis.del('long');
+    const [other] = (await freePorts(1)) as [NodePorts];
+    const settings = { RDB_VALUE_BYTES_MAX: '1024' };
+    await using _ = await startLocalCluster({ ports: [other], settings });
+    const ran = await run(`rdb backup restore ./refused --addresses 127.0.0.1:${other.grpc}`);
+    expect(ran.out).to.match(/^2 keys restored/);
+    expect(ran.err).to.contain('refused 1 keys, such as long: ERR');
+    expect(ran.code).to.equal(1);
+  });
+
   it('encrypts with a key file, which the restore needs', async () => {
     const [, create = ''] = /^(rdb backup create .*--key-file .*)$/m.exec(page) ?? [];
     writeFileSync(join(folder, 'backup.key'), `${'k'.repeat(44)}\n`);

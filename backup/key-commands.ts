@@ -3,13 +3,13 @@ import type { Words } from '@r-db/client/redis/command-buffer.ts';
 import { ReplyError } from '@r-db/client/redis/reply-parser.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { ask, askList, listIn } from './ask-shard.ts';
-import { elementsAtOnce } from './limits.ts';
+import { elementsAtOnce, payloadBytesMax } from './limits.ts';
 import type { LoadedKey, LoadedShard } from './loaded-shard.ts';
 import { streamCommands } from './stream-commands.ts';
 
 /**
  * Yields the commands for a key. They can run twice: the first one replaces the key. A collection that is
- * too long for `DUMP` needs several commands.
+ * too long for `DUMP` or `RESTORE` needs several commands.
  */
 export function* commandsOf(shard: LoadedShard, entry: LoadedKey): Generator<Words> {
   const { key, type, value, expireAtMs } = entry;
@@ -19,7 +19,7 @@ export function* commandsOf(shard: LoadedShard, entry: LoadedKey): Generator<Wor
     return;
   }
   const dumped = ask(shard, ['DUMP', key]);
-  if (dumped instanceof Buffer) {
+  if (dumped instanceof Buffer && dumped.length <= payloadBytesMax) {
     yield ['RESTORE', key, expireAtMs ?? 0, dumped, 'REPLACE', 'ABSTTL'];
     return;
   }

@@ -133,7 +133,7 @@ describe('a shard that is read by a backup', function () {
     expect(String(await restore(undefined))).to.match(/it is encrypted: give its key$/);
     expect(String(await restore(parseKey('w'.repeat(32))))).to.match(/the key is wrong, or/);
     expect(restored).to.deep.equal([]);
-    expect(await restore(key)).to.equal(1);
+    expect(await restore(key)).to.deep.equal({ keys: 1, problems: [] });
     expect(restored).to.deep.equal(['SET account secret']);
   });
 

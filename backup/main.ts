@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { chooseCertificates, chooseLogin } from '@r-db/client/cli/choose-login.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
-import { ClusterWriter } from '@r-db/client/import/cluster-writer.ts';
+import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
 import { chooseAccess, parseTarget } from '@r-db/client/login.ts';
 import { type Client, connect } from '@r-db/client/rdb-client.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
@@ -13,6 +13,8 @@ import { connectMs } from './limits.ts';
 import { listBackups, newestBackup } from './manifest.ts';
 import { restoreBackup } from './restore-backup.ts';
 import { deleteOldBackups } from './retention.ts';
+
+type OpenWriter = (onRefusal: WriterOptions['onRefusal']) => Promise<ClusterWriter>;
 
 const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -46,16 +48,8 @@ async function run(): Promise<void> {
     else {
       const targets = addresses.map(parseTarget).filter((target) => target !== undefined);
       const access = chooseAccess(targets, login);
-      let refusals = 0;
-      let first = '';
-      const onRefusal = (key: Buffer, reason: string): void => {
-        if (refusals++ === 0) first = `${key}: ${reason}`;
-      };
-      const options = { access, signal, timeoutMs: connectMs, onRefusal };
-      await restore(() => ClusterWriter.open(client, options), given);
-      if (refusals > 0) {
-        throw new BackupError(`the cluster refused ${refusals} commands, such as ${first}`);
-      }
+      const options = { access, signal, timeoutMs: connectMs };
+      await restore((onRefusal) => ClusterWriter.open(client, { ...options, onRefusal }), given);
     }
   }
 }
@@ -78,17 +72,24 @@ async function create(
 }
 
 async function restore(
-  openWriter: () => Promise<ClusterWriter>,
+  openWriter: OpenWriter,
   { store, key, replaces, backup: named }: BackupArguments,
 ): Promise<void> {
   const backup = named ?? (await newestBackup(store));
   if (!replaces) await requireEmpty(openWriter);
-  const keys = await restoreBackup({ store, backup, key, openWriter, signal: stop.signal });
+  const { signal } = stop;
+  const { keys, problems } = await restoreBackup({ store, backup, key, openWriter, signal });
   print(`${keys} keys restored from ${backup}`);
+  const [first] = problems;
+  if (first === undefined) return;
+  const refused = problems.reduce((sum, { count }) => sum + count, 0);
+  throw new BackupError(
+    `the cluster refused ${refused} keys, such as ${first.example}: ${first.reason}`,
+  );
 }
 
-async function requireEmpty(openWriter: () => Promise<ClusterWriter>): Promise<void> {
-  await using writer = await openWriter();
+async function requireEmpty(openWriter: OpenWriter): Promise<void> {
+  await using writer = await openWriter(() => undefined);
   const keys = await writer.countKeys();
   if (keys === 0) return;
   throw new BackupError(

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';
-import type { ClusterWriter } from '@r-db/client/import/cluster-writer.ts';
+import type { ClusterWriter, WriterOptions } from '@r-db/client/import/cluster-writer.ts';
+import { ImportReport, type Problem } from '@r-db/client/import/import-report.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
 import { delay } from '@r-db/client/retry-delay.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
@@ -22,29 +23,39 @@ export interface RestoreOptions {
   readonly backup: string;
   readonly key?: Buffer | undefined;
   /** Connects to the nodes that the cluster has now. */
-  readonly openWriter: () => Promise<Writer>;
+  readonly openWriter: (onRefusal: WriterOptions['onRefusal']) => Promise<Writer>;
   readonly signal: AbortSignal;
   /** Called after each shard of the backup. */
   readonly onProgress?: (done: number, of: number) => void;
 }
 
+export interface RestoredKeys {
+  /** Number of keys that are complete. */
+  readonly keys: number;
+  /** The keys of which the cluster has refused a command. */
+  readonly problems: readonly Problem[];
+}
+
 /**
- * Returns the number of restored keys. Checks the whole backup before it writes anything. Throws
+ * Checks the whole backup before it writes anything. Throws
  * BackupError if the backup is incomplete or damaged, and RdbError if the cluster has failed.
  */
-export async function restoreBackup(options: RestoreOptions): Promise<number> {
+export async function restoreBackup(options: RestoreOptions): Promise<RestoredKeys> {
   const { store, backup, key, signal, onProgress } = options;
   const manifest = await readManifest(store, { backup, key });
   await checkFiles(options, manifest);
   const shard = new LoadedShard();
   let keys = 0;
+  const problems: Problem[] = [];
   for (const [index, object] of manifest.shards.entries()) {
     signal.throwIfAborted();
     await loadShard(options, object, shard);
-    keys += await writeKeysAgain(options, shard);
+    const written = await writeKeysAgain(options, shard);
+    keys += written.keys;
+    problems.push(...written.problems);
     onProgress?.(index + 1, manifest.shards.length);
   }
-  return keys;
+  return { keys, problems };
 }
 
 async function checkFiles({ store, backup, signal }: RestoreOptions, { shards }: Manifest) {
@@ -82,16 +93,18 @@ async function loadShard(
 }
 
 /** Repeats the shard if a node ends meanwhile. The first command of each key replaces it. */
-async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Promise<number> {
+async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Promise<RestoredKeys> {
   const { openWriter, signal } = options;
   for (let attempt = 1; ; attempt++) {
     try {
-      await using writer = await openWriter();
-      return await writeKeys(shard, writer, signal).catch(async (error: unknown) => {
+      const report = new ImportReport();
+      await using writer = await openWriter((key, reason) => report.refuseKey(key, reason));
+      await writeKeys(shard, writer, { report, signal }).catch(async (error: unknown) => {
         // The other nodes must finish these commands before they get them again.
         if (isTemporary(error)) await writer.settle();
         throw error;
       });
+      return report;
     } catch (error) {
       if (!isTemporary(error) || attempt === attemptsMax) throw error;
       await delay(retryMs * attempt, signal);
@@ -102,18 +115,20 @@ async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Prom
 const isTemporary = (error: unknown): boolean =>
   error instanceof RdbError && ['OUTCOME_UNKNOWN', 'UNAVAILABLE'].includes(error.reason);
 
-async function writeKeys(shard: LoadedShard, writer: Writer, signal: AbortSignal): Promise<number> {
-  let keys = 0;
+async function writeKeys(
+  shard: LoadedShard,
+  writer: Writer,
+  { report, signal }: { readonly report: ImportReport; readonly signal: AbortSignal },
+): Promise<void> {
   for (const database of shard.databases) {
     for (const entry of shard.keys(database)) {
       signal.throwIfAborted();
       const key = Buffer.from(entry.key);
+      report.keys++;
       for (const words of commandsOf(shard, entry)) await writer.write(database, key, [words]);
-      keys++;
     }
   }
   await writer.settle();
-  return keys;
 }
 
 const damaged = (

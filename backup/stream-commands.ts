@@ -2,8 +2,11 @@
 import type { Words } from '@r-db/client/redis/command-buffer.ts';
 import { type Reply, ReplyError } from '@r-db/client/redis/reply-parser.ts';
 import { ask, askList, listIn } from './ask-shard.ts';
-import { streamEntriesAtOnce } from './limits.ts';
+import { streamCounterMax, streamEntriesAtOnce } from './limits.ts';
 import type { LoadedShard } from './loaded-shard.ts';
+
+/** No range can begin behind this ID. */
+const highestId = '18446744073709551615-18446744073709551615';
 
 /** Yields the commands for the entries, the consumer groups, and their pending entries. */
 export function* streamCommands(shard: LoadedShard, key: Uint8Array): Generator<Words> {
@@ -12,16 +15,22 @@ export function* streamCommands(shard: LoadedShard, key: Uint8Array): Generator<
   }
   for (const group of askList(shard, ['XINFO', 'GROUPS', key])) {
     const { name, 'last-delivered-id': last, 'entries-read': read } = propertiesOf(group);
-    const count = typeof read === 'number' ? ['ENTRIESREAD', read] : [];
+    const count = counterOption('ENTRIESREAD', read);
     yield ['XGROUP', 'CREATE', key, name as Buffer, last as Buffer, 'MKSTREAM', ...count];
     yield* consumerCommands(shard, key, name as Buffer);
   }
   const stream = propertiesOf(askList(shard, ['XINFO', 'STREAM', key]));
   yield [
     ...['XSETID', key, stream['last-generated-id'] as Buffer],
-    ...['ENTRIESADDED', stream['entries-added'] as number],
+    ...counterOption('ENTRIESADDED', stream['entries-added']),
     ...['MAXDELETEDID', stream['max-deleted-entry-id'] as Buffer],
   ];
+}
+
+/** A counter can be unknown. After an overflow it is negative, which no command accepts. */
+function counterOption(option: string, counter: Reply | undefined): Words {
+  if (typeof counter !== 'number' && typeof counter !== 'bigint') return [];
+  return [option, counter < 0 ? streamCounterMax : counter];
 }
 
 function* consumerCommands(shard: LoadedShard, key: Uint8Array, group: Buffer): Generator<Words> {
@@ -31,7 +40,12 @@ function* consumerCommands(shard: LoadedShard, key: Uint8Array, group: Buffer): 
   for (const [id, consumer, idleMs, deliveries] of entriesOf(shard, ['XPENDING', key, group])) {
     yield [
       ...['XCLAIM', key, group, consumer as Buffer, 0, id as Buffer],
-      ...['TIME', shard.timeMs - Number(idleMs), 'RETRYCOUNT', Number(deliveries)],
+      ...[
+        'TIME',
+        BigInt(shard.timeMs) - BigInt(idleMs as number | bigint),
+        'RETRYCOUNT',
+        Number(deliveries),
+      ],
       ...['FORCE', 'JUSTID'],
     ];
   }
@@ -52,7 +66,7 @@ function* entriesOf(shard: LoadedShard, command: Words): Generator<readonly Repl
     const entries = listIn(reply, words) as readonly (readonly Reply[])[];
     yield* entries;
     const last = entries.at(-1);
-    if (last === undefined) return;
+    if (last === undefined || String(last[0]) === highestId) return;
     start = `(${last[0]}`;
   }
 }

@@ -68,6 +68,14 @@ describe('rdb import of a file', function () {
     expect((await rdb(['import', join(folder, 'redis-6.2.rdb')])).out).to.equal(output);
   });
 
+  it('keeps each digit of the highest expiry', async () => {
+    const file = `REDIS0009\xfc${'\xff'.repeat(7)}\x7f\0\x01k\x01v\xff${'\0'.repeat(8)}`;
+    const { err } = await rdb(['import', '-', '--flush'], [Buffer.from(file, 'latin1')]);
+    expect(err).to.equal('');
+    await redis.call('SELECT', 0);
+    expect(await redis.call('PEXPIRETIME', 'k')).to.equal(2n ** 63n - 1n);
+  });
+
   it('reads standard input', async () => {
     const { code, out } = await rdb(
       ['import', '-', '--flush'],

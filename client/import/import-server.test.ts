@@ -185,6 +185,18 @@ describe('rdb import of a live server', function () {
     rmSync(folder, { recursive: true });
   });
 
+  it('copies a key with the highest expiry, although the clock of the source is behind', async () => {
+    const highest = 2n ** 63n - 1n;
+    const lifetime = `:${highest - BigInt(Date.now() - 1_000)}\r\n`;
+    await using source = await FakeSource.start({
+      ...{ file, commands: changes },
+      answer: ([name = '']) => (name === 'PTTL' ? lifetime : answers[name]),
+    });
+    await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    await target.redis.call('SELECT', 0);
+    expect(await target.redis.call('PEXPIRETIME', 'place')).to.equal(highest);
+  });
+
   it('fails if it should take over, but the source accepts no replicas', async () => {
     const answer = ([name = '']: readonly string[]) =>
       name === 'SCAN' ? '*2\r\n$1\r\n0\r\n*0\r\n' : answers[name];

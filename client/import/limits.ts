@@ -4,6 +4,8 @@ const MiB = 1024 * 1024;
 
 /** Longer strings are reported and skipped. No cluster can store them. */
 export const stringBytesMax = 64 * MiB;
+/** The highest expiry of a key that a cluster accepts, as Unix time. */
+export const expireAtMsMax = 2n ** 63n - 1n;
 /** A long collection is written in parts with about so many bytes and elements. */
 export const partBytes = 256 * 1024;
 export const partElementsMax = 1_000;

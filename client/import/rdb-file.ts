@@ -8,7 +8,7 @@ export interface RdbKey {
   readonly database: number;
   readonly key: Buffer;
   /** Unix time in milliseconds; undefined if the key never expires. */
-  readonly expireAtMs: number | undefined;
+  readonly expireAtMs: bigint | undefined;
 }
 
 /** A part of a key's value. Long collections have several parts, all with the same object as `key`. */
@@ -56,7 +56,7 @@ export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<
   await reader.skip(headerBytes);
   const isValkey = version >= valkeyVersion;
   let database = 0;
-  let expireAtMs: number | undefined;
+  let expireAtMs: bigint | undefined;
   for (;;) {
     if (!reader.has(1)) await reader.need(1);
     const code = reader.byte();
@@ -68,10 +68,10 @@ export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<
         database = await readLength(reader);
         break;
       case opcodes.expiryMs:
-        expireAtMs = Number((await reader.read(8)).readBigInt64LE());
+        expireAtMs = (await reader.read(8)).readBigInt64LE();
         break;
       case opcodes.expirySeconds:
-        expireAtMs = (await reader.read(4)).readInt32LE() * 1000;
+        expireAtMs = BigInt((await reader.read(4)).readInt32LE()) * 1000n;
         break;
       case opcodes.sizes:
         await skipNumbers(reader, 2);

@@ -4,6 +4,7 @@ import type { Words } from '../redis/command-buffer.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
+import { expireAtMsMax } from './limits.ts';
 import type { KeyPart } from './rdb-file.ts';
 import { readValue } from './rdb-values.ts';
 
@@ -21,8 +22,12 @@ const footerBytes = 10;
 const valkeyVersion = 80;
 
 /** Returns the time of the expiry for a reply of PTTL. -2 means that the key has ended since it was read. */
-export const expiryOf = (lifetimeMs: Reply): number | undefined =>
-  lifetimeMs === -1 ? undefined : Date.now() + Number(lifetimeMs);
+export function expiryOf(lifetimeMs: Reply): bigint | undefined {
+  if (lifetimeMs === -1) return undefined;
+  const expireAtMs = BigInt(Date.now()) + BigInt(lifetimeMs as number | bigint);
+  // The sum is too late by the time that the reply took.
+  return expireAtMs < expireAtMsMax ? expireAtMs : expireAtMsMax;
+}
 
 /** Decodes the reply of DUMP. `lifetimeMs`: the reply of PTTL. */
 export async function decodeKey(

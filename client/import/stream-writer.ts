@@ -146,7 +146,8 @@ export class StreamWriter {
     for (const key of checked) {
       cluster.send(['PTTL', key], (reply) => {
         // A missing key has -2, and an error proves no lifetime either.
-        if (reply !== -1) lifetimeMs = Math.min(lifetimeMs, typeof reply === 'number' ? reply : 0);
+        if (reply === -1) return;
+        lifetimeMs = Math.min(lifetimeMs, reply instanceof Error ? 0 : Number(reply));
       });
     }
     cluster.send(words, (reply) => {

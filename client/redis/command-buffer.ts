@@ -1,7 +1,7 @@
 /** Collects commands of the Redis protocol in blocks that are long enough for a fast transfer. */
 
 /** A command's words. Numbers are sent as texts. */
-export type Words = readonly (string | number | Uint8Array)[];
+export type Words = readonly (string | number | bigint | Uint8Array)[];
 
 const blockBytes = 64 * 1024;
 

@@ -3,7 +3,8 @@
 /** An error that the server has returned as a reply. */
 export class ReplyError extends Error {}
 
-export type Reply = string | number | null | Buffer | ReplyError | readonly Reply[];
+/** An integer is a bigint only if a number would lose digits. */
+export type Reply = string | number | bigint | null | Buffer | ReplyError | readonly Reply[];
 
 /** The other side doesn't speak the Redis protocol. */
 export class ProtocolError extends Error {}
@@ -88,7 +89,7 @@ export class ReplyParser {
       case 45: // -
         return new ReplyError(line);
       case 58: // :
-        return Number(line);
+        return parseInteger(line);
       case 36: // $
         return this.#parseText(Number(line));
       case 42: // *
@@ -120,4 +121,9 @@ export class ReplyParser {
     }
     return list;
   }
+}
+
+function parseInteger(line: string): number | bigint {
+  const number = Number(line);
+  return Number.isSafeInteger(number) || !/^-?\d+$/.test(line) ? number : BigInt(line);
 }

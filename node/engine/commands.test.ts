@@ -178,7 +178,7 @@ describe('typed operations', () => {
       'too-large',
     ]);
     expect(results[2]?.number).to.equal(42n);
-    expect(results[4]?.expireAtMs).to.equal(5000);
+    expect(results[4]?.expireAtMs).to.equal(5000n);
     expect(Buffer.from(results[4]?.value ?? []).toString()).to.equal('42');
     expect(results[5]?.number).to.equal(3n);
   });

@@ -114,7 +114,7 @@ export function readResult(
       : {}),
     ...(flags & resultFlag.version ? { version: view.getBigUint64(at + 8, true) } : {}),
     ...(flags & resultFlag.number ? { number: view.getBigInt64(at + 16, true) } : {}),
-    ...(flags & resultFlag.expiry ? { expireAtMs: Number(view.getBigInt64(at + 24, true)) } : {}),
+    ...(flags & resultFlag.expiry ? { expireAtMs: view.getBigInt64(at + 24, true) } : {}),
     ...(status === 'park' ? { reason: ((word >> 16) & 255) as ParkReason } : {}),
   };
   return {

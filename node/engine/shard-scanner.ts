@@ -28,7 +28,7 @@ export interface ScanResult {
     /** The value of a string, or the page of a collection (assembly/collections/page.ts). */
     readonly value?: Uint8Array;
     readonly version?: bigint;
-    readonly expireAtMs?: number;
+    readonly expireAtMs?: bigint;
     /** Matching this key would have taken too long. So the caller matches it, in slices. */
     readonly undecided?: true;
   }[];
@@ -116,7 +116,7 @@ export class ShardScanner {
     const bytes = this.#bytes;
     const keyLength = data.getUint32(at, true);
     const valueLength = data.getUint32(at + 4, true);
-    const expireAtMs = Number(data.getBigInt64(at + 16, true));
+    const expireAtMs = data.getBigInt64(at + 16, true);
     const reference = data.getUint32(at + 24, true);
     const pinned = reference === 0 ? 0 : this.#exports.addressOf(reference);
     const keyAt = at + scanEntryBytes;
@@ -129,7 +129,7 @@ export class ShardScanner {
         ...(options.withValues
           ? { value: copyOfShared(bytes, valueAt, valueAt + valueLength) }
           : {}),
-        ...(expireAtMs >= 0 ? { expireAtMs } : {}),
+        ...(expireAtMs >= 0n ? { expireAtMs } : {}),
         ...(matched === undefined ? { undecided: true } : {}),
       });
     }

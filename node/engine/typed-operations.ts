@@ -45,6 +45,6 @@ export interface OperationResult {
   readonly version?: bigint;
   /** The new number after `increment`, the new length after `append`. */
   readonly number?: bigint;
-  readonly expireAtMs?: number;
+  readonly expireAtMs?: bigint;
   readonly reason?: ParkReason;
 }

@@ -121,7 +121,7 @@ function entryOf(
     key: entry.key,
     version: writeVersion({ generation, version: entry.version ?? 0n }),
     ...(entry.value === undefined || entry.type !== 'string' ? {} : { value: entry.value }),
-    ...(entry.expireAtMs === undefined ? {} : { expireAtMs: BigInt(entry.expireAtMs) }),
+    ...(entry.expireAtMs === undefined ? {} : { expireAtMs: entry.expireAtMs }),
   };
 }
 

@@ -74,7 +74,7 @@ function outcomeOf(
 }
 
 function expiryOf({ expireAtMs }: OperationResult): { expireAtMs?: bigint } {
-  return expireAtMs === undefined ? {} : { expireAtMs: BigInt(expireAtMs) };
+  return expireAtMs === undefined ? {} : { expireAtMs };
 }
 
 function errorOfResult(context: GrpcContext, result: OperationResult): OperationError | undefined {

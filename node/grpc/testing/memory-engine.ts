@@ -14,7 +14,7 @@ interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly version: bigint;
-  readonly expireAtMs?: number;
+  readonly expireAtMs?: bigint;
 }
 
 export interface MemoryEngineOptions {
@@ -241,13 +241,13 @@ export class MemoryEngine implements Pick<Engine, Used> {
     const name = Buffer.from(operation.key).toString('latin1');
     const found = map.get(name);
     const entry = found?.expireAtMs !== undefined && found.expireAtMs <= nowMs ? undefined : found;
-    const put = (value: Uint8Array, expireAtMs?: number): Entry => {
+    const put = (value: Uint8Array, expireAtMs?: number | bigint): Entry => {
       const version = ++this.#sequence;
       const stored = {
         key: operation.key,
         value,
         version,
-        ...(expireAtMs === undefined ? {} : { expireAtMs }),
+        ...(expireAtMs === undefined ? {} : { expireAtMs: BigInt(expireAtMs) }),
       };
       map.set(name, stored);
       return stored;

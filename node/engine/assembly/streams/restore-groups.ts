@@ -6,6 +6,7 @@ import { readCount, readNumber } from '../commands/rdb-numbers';
 import { findString } from '../commands/rdb-strings';
 import { copyBytes } from '../memory/bytes';
 import { dropBlob } from '../twin/record';
+import { setDeliveries } from './group-draft';
 import { hasRoom } from './restore-stream';
 import {
   Consumer,
@@ -140,7 +141,7 @@ function readPending(thread: Thread, writer: Writer, count: u32, from: usize, en
     pending.deliveredMs = load<i64>(at, ID_BYTES);
     pending.consumer = 0;
     at = readNumber(thread, at + ID_BYTES + TIME_BYTES, end);
-    pending.deliveries = <u32>min<i64>(thread.number, i32.MAX_VALUE);
+    setDeliveries(pending, thread.number < 0 ? i64.MAX_VALUE : thread.number);
     if (index == 0) continue;
     const before = pendingAt(writer.at, index - 1);
     if (!isLower(before.ms, before.seq, pending.ms, pending.seq)) return false;
