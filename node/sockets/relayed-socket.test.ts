@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { createCipheriv, createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
@@ -6,11 +6,14 @@ import { connect, type SecureVersion } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
+import { StreamSocket } from './stream-socket.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
 const authority = makeAuthority();
 const own = authority.issue('client');
 const data = randomBytes(4 * 1024 * 1024);
+const invalidRecord = Buffer.from([23, 3, 3, 0, 32, ...Buffer.alloc(32)]);
+const ignore = (): void => {};
 
 for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
   describe(`a client with certificates in ${version}`, () => {
@@ -30,6 +33,57 @@ for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
   });
 }
 
+describe('an invalid record from a client with certificates', () => {
+  it('closes the connection directly after a long reply', async () => {
+    await using link = await connectWithChain('TLSv1.3', 0);
+    const socket = (await link.accepted) as Socket;
+    link.client.resume();
+    await new Promise((closed) => {
+      const stream = new StreamSocket(socket, {
+        received: ignore,
+        ended: ignore,
+        sent: ignore,
+        closed,
+      });
+      // The last write has just ended, and any next one has begun.
+      const write = socket._write.bind(socket);
+      socket._write = (bytes, encoding, done) =>
+        write(bytes, encoding, (error) => {
+          done(error);
+          process.nextTick(() => link.receive(invalidRecord));
+        });
+      stream.write(data);
+      stream.write(new Uint8Array(0));
+    });
+  });
+
+  it('is ignored while the node ends the connection in the middle of a KeyUpdate', async () => {
+    await using link = await connectWithChain('TLSv1.3', 0);
+    const socket = (await link.accepted) as Socket;
+    link.client.resume();
+    await new Promise((resolve) => socket.resume().write('reply', resolve));
+    link.receive(sealFirstRecord(link.secrets, Buffer.from([24, 0, 0, 1, 22])));
+    socket.end();
+    link.receive(invalidRecord);
+    await new Promise((resolve) => socket.on('close', resolve));
+  });
+});
+
+/** Encrypts a client's first record after the handshake (RFC 8446). `content` ends with its type. */
+function sealFirstRecord(secrets: readonly string[], content: Buffer): Buffer {
+  const [, , secret = ''] =
+    secrets.find((line) => line.startsWith('CLIENT_TRAFFIC'))?.split(' ') ?? [];
+  const expand = (label: string, length: number): Buffer =>
+    createHmac('sha384', Buffer.from(secret, 'hex'))
+      .update(Buffer.from([0, length, label.length, ...Buffer.from(label), 0, 1]))
+      .digest()
+      .subarray(0, length);
+  const header = Buffer.from([23, 3, 3, 0, content.length + 16]);
+  const cipher = createCipheriv('aes-256-gcm', expand('tls13 key', 32), expand('tls13 iv', 12));
+  cipher.setAAD(header);
+  return Buffer.concat([header, cipher.update(content), cipher.final(), cipher.getAuthTag()]);
+}
+
 /** The client's certificate is valid, and `others` of about 300 bytes follow it. */
 async function connectWithChain(maxVersion: SecureVersion, others: number) {
   const certificates = { ...authority.issue('node'), authorities: authority.certificate };
@@ -47,11 +101,15 @@ async function connectWithChain(maxVersion: SecureVersion, others: number) {
     ca: authority.certificate,
     maxVersion,
   });
-  client.on('error', () => {});
+  const secrets: string[] = [];
+  client.on('error', ignore).on('keylog', (line) => secrets.push(String(line)));
+  const [plain] = (await once(server, 'connection')) as [Socket];
+  /** Lets bytes arrive at the node in this moment. */
+  const receive = (bytes: Buffer): boolean => plain.emit('data', bytes);
   const close = async (): Promise<void> => {
     client.destroy();
     (await accepted)?.destroy();
     await server[Symbol.asyncDispose]();
   };
-  return { client, accepted, [Symbol.asyncDispose]: close };
+  return { client, accepted, secrets, receive, [Symbol.asyncDispose]: close };
 }

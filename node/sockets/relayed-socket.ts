@@ -7,6 +7,9 @@ import { limits } from './limits.ts';
  *
  * Node.js checks every signature in a client's chain of certificates, even if no known issuer is among them. It accepts
  * 100 KiB of them, and has no option against that. With an ordinary socket, this work would run without any event.
+ *
+ * Node.js fails an assertion if TLS sends an alert to such a stream during an empty write, or during the shutdown. A client can
+ * cause an alert at any time. So users of the TLS socket must never write zero bytes, and get no input after its shutdown.
  */
 export class RelayedSocket extends Duplex {
   readonly #socket: Socket;
@@ -55,6 +58,11 @@ export class RelayedSocket extends Duplex {
     for (const name of ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const) {
       Object.defineProperty(secure, name, { value: socket[name] });
     }
+    const shutDown = secure._final.bind(secure);
+    secure._final = (done) => {
+      this.removeAllListeners('data');
+      shutDown(done);
+    };
     socket.off('readable', this.#onReadable);
     socket.on('data', (bytes: Buffer) => {
       if (!this.push(bytes)) socket.pause();

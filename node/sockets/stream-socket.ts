@@ -3,8 +3,6 @@ import type { Socket } from 'node:net';
 import type { ByteSocket, SocketListener } from './byte-socket.ts';
 import { limits } from './limits.ts';
 
-const empty = new Uint8Array(0);
-
 export class StreamSocket implements ByteSocket {
   readonly #socket: Socket;
   readonly #listener: SocketListener;
@@ -40,28 +38,18 @@ export class StreamSocket implements ByteSocket {
   write(bytes: Uint8Array): boolean {
     const socket = this.#socket;
     if (socket.destroyed || socket.writableEnded) return true;
-    if (this.#isSecure && socket.writableLength + bytes.length <= limits.secureBytesMax) {
-      // TLS always sends later. A copy is cheaper than to wait after each reply.
-      socket.write(Buffer.from(bytes));
-      return true;
-    }
-    socket.write(bytes);
-    if (socket.writableLength === 0) return true;
-    if (!this.#waits) {
-      this.#waits = true;
-      socket.write(empty, this.#onSent);
-    }
+    // TLS always sends later. A copy is cheaper than to wait after each reply.
+    const isCopied =
+      this.#isSecure && socket.writableLength + bytes.length <= limits.secureBytesMax;
+    // An empty write can end the process (relayed-socket.ts).
+    if (bytes.length > 0) socket.write(isCopied ? Buffer.from(bytes) : bytes, this.#onSent);
+    if (isCopied || socket.writableLength === 0) return true;
+    this.#waits = true;
     return false;
   }
 
   readonly #onSent = (error?: Error | null): void => {
-    if (error) return;
-    if (this.#socket.writableLength > 0) {
-      // A write after `end` would destroy the socket with its unsent bytes.
-      if (this.#socket.writableEnded) this.#socket.once('finish', this.#onSent);
-      else this.#socket.write(empty, this.#onSent);
-      return;
-    }
+    if (error || !this.#waits || this.#socket.writableLength > 0) return;
     this.#waits = false;
     this.#listener.sent();
   };
