@@ -69,8 +69,11 @@ export class Result implements ExecuteResult {
   get publications(): number {
     return this.#register(Register.publications);
   }
+  get isPacked(): boolean {
+    return this.#exports.argumentCount(this.#thread) > engineLimits.commandArgumentsMax;
+  }
   get argumentCount(): number {
-    return this.#exports.argumentCount(this.#thread) >>> 0;
+    return this.isPacked ? 2 : this.#exports.argumentCount(this.#thread) >>> 0;
   }
   /** Returns the position of an argument in the arena. */
   #argumentAt(index: number): { from: number; length: number } {

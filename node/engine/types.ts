@@ -473,6 +473,8 @@ export interface ExecuteResult {
    */
   readonly arguments: readonly Uint8Array[];
   readonly argumentCount: number;
+  /** The command has too many arguments. They appear as two: its name, and the rest of its frame. */
+  readonly isPacked: boolean;
   /** Returns copies of all arguments. */
   copyArguments(): readonly Buffer[];
   /** Total length of all arguments. */

@@ -7,6 +7,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import { type Caller, fits, type ServerCommand, shownText, word } from './commands/command.ts';
 import { serverCommands } from './commands/index.ts';
+import type { InputAllowance } from './input-allowance.ts';
 import { eventTypesCommand } from './notifications/event-types-command.ts';
 import { countReceiversCommand } from './pubsub/count-receivers-command.ts';
 import type { Services } from './resp-context.ts';
@@ -24,14 +25,16 @@ const nodeCommands: ReadonlyMap<string, ServerCommand> = new Map(
 /** The arguments of a command that the engine leaves to JavaScript. */
 export type CalledCommand = Pick<
   ExecuteResult,
-  'arguments' | 'argumentCount' | 'argumentBytes' | 'copyArguments'
+  'arguments' | 'argumentCount' | 'argumentBytes' | 'copyArguments' | 'isPacked'
 >;
 
 export class Dispatcher {
   readonly #services: Services;
   readonly #statistics: ThreadStatistics;
+  readonly #allowance: InputAllowance;
 
-  constructor(services: Services, statistics: ThreadStatistics) {
+  constructor(services: Services, statistics: ThreadStatistics, allowance: InputAllowance) {
+    this.#allowance = allowance;
     this.#services = services;
     this.#statistics = statistics;
   }
@@ -63,10 +66,27 @@ export class Dispatcher {
       this.#count(row, reply);
       return undefined;
     }
+    const heldBytes = argumentBytes > serverLimits.longCallBytesMax ? argumentBytes : 0;
+    if (heldBytes > 0 && !this.#allowance.takeBytes('heap', heldBytes)) {
+      reply.error('ERR there is no room for so many names: send several commands');
+      this.#count(row, reply);
+      return undefined;
+    }
     // The engine's views are gone with its next call; rare and short commands may be copied.
-    const given = command.isLong ? called.copyArguments() : views.map((view) => Buffer.from(view));
+    const copies = command.isLong ? called.copyArguments() : views.map((view) => Buffer.from(view));
+    const packedNames = called.isPacked ? copies[1] : undefined;
+    const given = packedNames === undefined ? copies : copies.slice(0, 1);
     connection.client.lastCommand = lastCommand(row, given);
-    const done = command.run({ arguments: given, connection, services: this.#services, reply });
+    const done = command.run({
+      arguments: given,
+      packedNames,
+      connection,
+      services: this.#services,
+      reply,
+    });
+    if (heldBytes > 0) {
+      void Promise.resolve(done).then(() => this.#allowance.giveBack('heap', heldBytes));
+    }
     if (done === undefined) {
       this.#count(row, reply);
       return undefined;
@@ -101,10 +121,11 @@ export function isForeign(name: string): boolean {
 
 /** What commands in JavaScript copy, decode, quote or keep is bounded here, for all of them. */
 export function sizeProblem(
-  { isLong }: ServerCommand,
+  { isLong, takesAllNames }: ServerCommand,
   bytes: number,
   count: number,
 ): string | undefined {
+  if (takesAllNames) return undefined;
   const calledBytesMax = isLong ? serverLimits.longCallBytesMax : serverLimits.calledBytesMax;
   const calledArgumentsMax = isLong ? count : engineLimits.calledArgumentsMax;
   if (bytes > calledBytesMax) return `more than ${calledBytesMax} bytes of arguments`;

@@ -78,9 +78,16 @@ export class RespServer {
     this.#statistics = statistics;
     this.#times = options.times ?? serverLimits;
     this.#lingerMs = this.#times.lingerMs;
-    const dispatcher = new Dispatcher(services, statistics);
-    const outbox = new Outbox(turn);
     const bounds = options.bounds ?? smallBounds;
+    const allowance = new InputAllowance({
+      engine,
+      statistics,
+      heapBytesMax: bounds.inputBytes / services.threads,
+      cutOffSlowest: (place) => this.#senders.cutOffSlowest(place),
+      onRoom: () => this.#senders.onRoom(),
+    });
+    const dispatcher = new Dispatcher(services, statistics, allowance);
+    const outbox = new Outbox(turn);
     const { certificates } = options;
     this.#tls = certificates && new TlsAcceptor(certificates);
     // The port `any` holds replies too, so each gets half of the memory.
@@ -106,13 +113,7 @@ export class RespServer {
       notifications: services.notifications,
       endsBatches: options.endsBatches ?? false,
       sockets: options.sockets ?? 'fastest',
-      allowance: new InputAllowance({
-        engine,
-        statistics,
-        heapBytesMax: bounds.inputBytes / services.threads,
-        cutOffSlowest: (place) => this.#senders.cutOffSlowest(place),
-        onRoom: () => this.#senders.onRoom(),
-      }),
+      allowance,
       commandBytesMax: engine.arena.options.valueBytesMax + serverLimits.commandOverheadBytes,
       unsent: this.#unsent,
       roomless: this.#senders.roomless,

@@ -324,8 +324,8 @@ export const serverLimits = {
    */
   calledBytesMax: 128 * kibibyte,
   /**
-   * The same for commands that work in slices. Clients subscribe to all their channels again with one command, when
-   * they connect again.
+   * The same for commands that work in slices. Only those for subscriptions can be longer. They then use the memory
+   * for waiting commands.
    */
   longCallBytesMax: mebibyte,
   /** Subscriptions that begin or end in one slice, and the length of their names: about 1 ms for patterns. */

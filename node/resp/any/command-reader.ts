@@ -126,14 +126,22 @@ export class CommandReader {
     return value;
   }
 
-  /** Whether the engine refuses the command. An object for each argument could need hundreds of megabytes. */
+  /**
+   * Whether the engine refuses the command. An object for each argument could need hundreds of megabytes.
+   * Commands for subscriptions can have more names, but `bounds` has only the first ones.
+   */
   get hasTooManyArguments(): boolean {
-    return this.count > commandArgumentsMax;
+    return (
+      this.count > commandArgumentsMax && this.#namedRow()?.name.endsWith('SUBSCRIBE') !== true
+    );
   }
 
   /** Returns the row of the command in the command table. Undefined: it is unknown, or has too many arguments. */
   row(): CommandRow | undefined {
-    if (this.hasTooManyArguments) return undefined;
+    return this.hasTooManyArguments ? undefined : this.#namedRow();
+  }
+
+  #namedRow(): CommandRow | undefined {
     const [start = 0, end = 0] = this.bounds;
     return findCommand(this.#bytes, start, end);
   }
@@ -141,8 +149,7 @@ export class CommandReader {
   /** Returns the row of a command with too many arguments if the port `any` runs it in several steps. */
   manyKeysRow(): CommandRow | undefined {
     if (!this.hasTooManyArguments) return undefined;
-    const [start = 0, end = 0] = this.bounds;
-    const row = findCommand(this.#bytes, start, end);
+    const row = this.#namedRow();
     return commandsInSteps.has(row?.name ?? '') ? row : undefined;
   }
 

@@ -33,6 +33,8 @@ export interface Call {
    * waits.
    */
   readonly arguments: readonly Buffer[];
+  /** Very many names, as valid bulk strings of RESP. Then `arguments` has only the command name. */
+  readonly packedNames?: Buffer | undefined;
   readonly connection: Caller;
   readonly services: Services;
   readonly reply: Reply;
@@ -45,6 +47,8 @@ export interface ServerCommand {
   readonly arity: number;
   /** Accepts as many arguments as the engine, because it works in slices. */
   readonly isLong?: boolean;
+  /** Accepts all names that fit into the memory for waiting commands, and reads `packedNames`. */
+  readonly takesAllNames?: boolean;
   /** The command spends its time waiting, so the slow log leaves it out. */
   readonly mostlyWaits?: boolean;
   /** Writes exactly one reply, or none if the connection closes. */

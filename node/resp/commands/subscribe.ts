@@ -1,27 +1,33 @@
 /**
  * The commands that begin and end subscriptions. Each name gets a confirmation of its own, which is a message and not
  * a reply. So clients get it even if they have turned replies off.
+ *
+ * A client that connects again sends all its names in one command, so their number has no limit of its own.
  */
 import { keyToSlot } from '@r-db/proto/slots.ts';
 import { messages } from '../../engine/reply-texts.ts';
-import { inSlices } from '../pubsub/pubsub.ts';
+import { serverLimits } from '../../runtime/limits.ts';
+import { findLongName, inSlices } from '../pubsub/pubsub.ts';
 import type { Subscriber, SubscriptionKind } from '../pubsub/subscriptions.ts';
 import { Reply } from '../resp-reply.ts';
 import type { Call, ServerCommand } from './command.ts';
 
+const carriageReturn = 0x0d;
+
 function subscribeCommand(name: string, kind: SubscriptionKind): ServerCommand {
   return {
-    ...{ name, arity: -2, isLong: true },
+    ...{ name, arity: -2, isLong: true, takesAllNames: true },
     run: async (call) => {
       const { connection, reply, services } = call;
       const { subscriber } = connection;
       if (subscriber === undefined) return;
-      const redirect = kind === 'shard' ? findRedirect(call) : undefined;
+      const redirect = kind === 'shard' ? await findRedirect(call) : undefined;
       if (redirect !== undefined) {
         reply.error(redirect);
         return;
       }
       for (const names of inSlices(namesOf(call))) {
+        if (subscriber.isClosed) return;
         const before = stateBefore(subscriber, kind, names);
         const problem = await services.pubsub.subscribe(subscriber, kind, names);
         if (problem !== undefined) {
@@ -41,14 +47,20 @@ function subscribeCommand(name: string, kind: SubscriptionKind): ServerCommand {
 
 function unsubscribeCommand(name: string, kind: SubscriptionKind): ServerCommand {
   return {
-    ...{ name, arity: -1, isLong: true },
+    ...{ name, arity: -1, isLong: true, takesAllNames: true },
     run: async (call) => {
       const { connection, services } = call;
       const { subscriber, client } = connection;
       if (subscriber === undefined) return;
-      const given = namesOf(call);
-      const ended = given.length === 0 ? [...(client.subscriptions?.names[kind] ?? [])] : given;
-      for (const names of inSlices(ended)) {
+      const endsAll = call.arguments.length === 1 && call.packedNames === undefined;
+      const own = endsAll ? [...(client.subscriptions?.names[kind] ?? [])] : undefined;
+      for (const names of inSlices(own ?? namesOf(call))) {
+        if (subscriber.isClosed) return;
+        if (names.some(({ length }) => length > serverLimits.calledBytesMax)) {
+          // Its confirmation would take too long.
+          call.reply.error(`ERR a name may have at most ${serverLimits.calledBytesMax} bytes`);
+          return;
+        }
         const before = stateBefore(subscriber, kind, names);
         await services.pubsub.unsubscribe(subscriber, kind, names);
         confirm(subscriber, name, names, (one) => {
@@ -58,7 +70,7 @@ function unsubscribeCommand(name: string, kind: SubscriptionKind): ServerCommand
         if (services.time.isOver) await services.time.nextTurn();
       }
       const count = client.subscriptions?.countFor(kind) ?? 0;
-      if (ended.length === 0) confirm(subscriber, name, [undefined], () => count);
+      if (own?.length === 0) confirm(subscriber, name, [undefined], () => count);
     },
   };
 }
@@ -74,8 +86,17 @@ function stateBefore(
   return { count: subscriptions?.countFor(kind) ?? 0, had };
 }
 
-const namesOf = ({ arguments: given }: Call): string[] =>
-  given.slice(1).map((name) => name.toString('latin1'));
+/** Decodes each name only when its slice needs it. */
+function* namesOf({ arguments: given, packedNames }: Call): Generator<string> {
+  for (const name of given.slice(1)) yield name.toString('latin1');
+  if (packedNames === undefined) return;
+  for (let at = 0; at < packedNames.length; ) {
+    const start = packedNames.indexOf(carriageReturn, at) + 2;
+    const end = start + Number(packedNames.toString('latin1', at + 1, start - 2));
+    yield packedNames.toString('latin1', start, end);
+    at = end + 2;
+  }
+}
 
 /** Confirms each name. `countAfter` returns the number of subscriptions after this one. */
 function confirm<Name extends string | undefined>(
@@ -99,11 +120,19 @@ function confirm<Name extends string | undefined>(
  * Returns an error if another node leads the slot of the channels. A message reaches all nodes, so a client of the port
  * `any` can subscribe everywhere, and nobody loses messages if the leader changes later.
  */
-function findRedirect({ arguments: given, connection, services }: Call): string | undefined {
-  const { engine, topology } = services;
+async function findRedirect(call: Call): Promise<string | undefined> {
+  const { connection, services } = call;
+  const { engine, time, topology } = services;
   if (connection.subscriber?.isDirect !== true) return undefined;
-  const [slot = 0, ...others] = given.slice(1).map(keyToSlot);
-  if (others.some((other) => other !== slot)) return errorText(messages.CROSS_SLOT);
+  const slots = new Set<number>();
+  for (const names of inSlices(namesOf(call))) {
+    const problem = findLongName('shard', names);
+    if (problem !== undefined) return problem;
+    for (const name of names) slots.add(keyToSlot(Buffer.from(name, 'latin1')));
+    if (slots.size > 1) return errorText(messages.CROSS_SLOT);
+    if (time.isOver) await time.nextTurn();
+  }
+  const [slot = 0] = slots;
   const shard = engine.shardOfSlot(slot);
   if (connection.client.readOnly || engine.serving(shard).role !== 'elsewhere') return undefined;
   const { nodes = [], shards = [] } = topology.current() ?? {};

@@ -49,7 +49,10 @@ const stepsOfWork = 128;
 const stepsOfByte = 16;
 /** Memory of a message in a queue, in addition to its text. */
 const publicationBytes = 200;
-/** Memory of a subscription: for the client, and in each thread in addition to the name. */
+/**
+ * Memory of a subscription: for the client, and in each thread in addition to the name.
+ * We measured up to 280 and 181 with two threads.
+ */
 const subscriptionBytes = 300;
 const interestBytes = 200;
 /** Compiled patterns are longer than their names. */
@@ -58,11 +61,12 @@ const patternBytesOfCharacter = 5;
 /** Clients that write wait when the queues are full. So only writes that come from other nodes can fill more than that. */
 const eventShareMax = 2;
 
-const noMemory = 'OOM this node has no memory for more subscriptions';
+const noMemory =
+  'OOM this node has no memory for more subscriptions: end some, use another node, or raise the memory limit';
 const tooManyPatterns = `ERR the clients of a node may subscribe to ${serverLimits.patternsMax} patterns`;
 
 /** Divides names into parts of at most `subscriptionsSlice`, which are shorter if the names are long. */
-export function* inSlices(names: readonly string[]): Generator<readonly string[]> {
+export function* inSlices(names: Iterable<string>): Generator<readonly string[]> {
   let part: string[] = [];
   let bytes = 0;
   for (const name of names) {
@@ -75,6 +79,16 @@ export function* inSlices(names: readonly string[]): Generator<readonly string[]
     bytes = 0;
   }
   if (part.length > 0) yield part;
+}
+
+/** Returns the error if a name is too long for a subscription. */
+export function findLongName(kind: SubscriptionKind, names: readonly string[]): string | undefined {
+  const isPattern = kind === 'pattern';
+  const bytesMax = isPattern ? serverLimits.patternBytesMax : serverLimits.hashedNameBytesMax;
+  if (names.some(({ length }) => length > bytesMax)) {
+    return `ERR a ${isPattern ? 'pattern' : 'channel'} may have at most ${bytesMax} bytes`;
+  }
+  return undefined;
 }
 
 export class PubSub {
@@ -279,17 +293,15 @@ export class PubSub {
     kind: SubscriptionKind,
     names: readonly string[],
   ): Promise<string | undefined> {
-    const isPattern = kind === 'pattern';
-    const bytesMax = isPattern ? serverLimits.patternBytesMax : serverLimits.hashedNameBytesMax;
-    if (names.some(({ length }) => length > bytesMax)) {
-      return `ERR a ${isPattern ? 'pattern' : 'channel'} may have at most ${bytesMax} bytes`;
-    }
+    const problem = findLongName(kind, names);
+    if (problem !== undefined) return problem;
     const { client } = subscriber;
     const has = client.subscriptions?.names[kind];
     const added = [...new Set(names)].filter((name) => has?.has(name) !== true);
     const bytes = added.reduce((sum, name) => sum + this.#costOf(kind, name), 0);
     if (this.#subscriptionBytes + bytes > this.#options.subscriptionBytesMax) return noMemory;
-    const patterns = kind === 'pattern' ? added.length + this.interest.size(kind) : 0;
+    const isNew = (name: string): boolean => this.interest.countClients(kind, name) === 0;
+    const patterns = kind === 'pattern' ? added.filter(isNew).length + this.interest.size(kind) : 0;
     if (patterns > serverLimits.patternsMax) return tooManyPatterns;
     this.#subscriptionBytes += bytes;
     await this.#announce(added.map((name) => ({ kind, name, by: 1 })));

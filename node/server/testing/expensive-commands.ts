@@ -118,7 +118,7 @@ const expensivePubsub: Readonly<Record<string, () => Buffer>> = {
     // The last messages can follow the reply to the next command.
     one('UNSUBSCRIBE'),
   ),
-  SUBSCRIBE: all(listen, () => encode(['SUBSCRIBE', ...allChannels])),
+  SUBSCRIBE: all(listen, () => encode(['SUBSCRIBE', ...Array(6).fill(allChannels).flat()])),
   UNSUBSCRIBE: all(
     listen,
     () => encode(['SUBSCRIBE', ...allChannels]),

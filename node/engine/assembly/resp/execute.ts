@@ -15,12 +15,18 @@ import {
   CMD_FLUSHDB,
   CMD_GET,
   CMD_KEYS,
+  CMD_PSUBSCRIBE,
+  CMD_PUNSUBSCRIBE,
   CMD_RANDOMKEY,
   CMD_RESET,
   CMD_SCAN,
   CMD_SELECT,
   CMD_SET,
+  CMD_SSUBSCRIBE,
+  CMD_SUBSCRIBE,
+  CMD_SUNSUBSCRIBE,
   CMD_TIME,
+  CMD_UNSUBSCRIBE,
   COMMAND_ARGUMENTS_MAX,
   MESSAGE_TOO_MANY_ARGUMENTS,
   MESSAGE_TOO_MANY_ARGUMENTS_LENGTH,
@@ -69,7 +75,7 @@ import { hasRoomToReport } from '../twin/gather';
 import { publishHeld, shouldPublish } from '../twin/twin';
 import { countError } from '../engine-counters';
 import { loadPipelineAhead } from './ahead';
-import { connectionOf, dropArguments, INCOMPLETE, NOTHING, parseCommand, PARSED } from './parse';
+import { connectionOf, dropArguments, INCOMPLETE, NOTHING, packArguments, parseCommand, PARSED } from './parse';
 import { dropPieces, Pieces, sendPieces } from './pieces';
 import { isLongCommand, runLongCommand } from './slices';
 import { replyOk } from './write-reply';
@@ -217,7 +223,7 @@ function executeCommands(thread: Thread): i32 {
     }
     if (thread.position >= loadedUntil && thread.next < thread.end) loadedUntil = loadPipelineAhead(thread);
     thread.errors = 0;
-    const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? refuseLongCommand(thread) : dispatchCommand(thread);
+    const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? dispatchManyArguments(thread) : dispatchCommand(thread);
     if (stop != PROCEED && stop != REPLIED) {
       if (stop == STOP_CALL || stop == STOP_LONG_VALUE || stop == STOP_AFTER_PUBLISHING) {
         // JavaScript counts the commands that it runs.
@@ -239,8 +245,18 @@ function executeCommands(thread: Thread): i32 {
   return STOP_DONE;
 }
 
-/** A command can't be interrupted, so a very long one would block the thread. */
-function refuseLongCommand(thread: Thread): i32 {
+function changesSubscriptions(command: i32): bool {
+  const begins = command == CMD_SUBSCRIBE || command == CMD_PSUBSCRIBE || command == CMD_SSUBSCRIBE;
+  return begins || command == CMD_UNSUBSCRIBE || command == CMD_PUNSUBSCRIBE || command == CMD_SUNSUBSCRIBE;
+}
+
+/** A very long command would block the thread, so it is refused. Only subscriptions change in slices, in JavaScript. */
+function dispatchManyArguments(thread: Thread): i32 {
+  if (!isQueueing(thread) && packArguments(thread)) {
+    const entry = findCommand(thread);
+    thread.command = entry == 0 ? -1 : <i32>load<u16>(entry, 16) - 1;
+    if (changesSubscriptions(thread.command)) return STOP_CALL;
+  }
   thread.command = -1;
   abortTransaction(thread);
   return fail(thread, MESSAGE_TOO_MANY_ARGUMENTS, MESSAGE_TOO_MANY_ARGUMENTS_LENGTH);

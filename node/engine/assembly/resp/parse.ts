@@ -120,7 +120,7 @@ export function parseCommand(thread: Thread): i32 {
       behind = thread.next;
     }
     if (count > COMMAND_ARGUMENTS_MAX) {
-      // This command will be refused, so its arguments aren't needed.
+      // This command will be refused or packed, so its arguments aren't needed.
       thread.argc = count;
       thread.next = behind;
       return PARSED;
@@ -130,6 +130,23 @@ export function parseCommand(thread: Thread): i32 {
     }
   }
   return parseArguments(thread, at, count);
+}
+
+/**
+ * For a parsed command with too many arguments. `argv` gets two entries: the name, and the rest of the frame.
+ * Returns false for an inline command.
+ */
+export function packArguments(thread: Thread): bool {
+  let at = thread.position;
+  if (load<u8>(at) != 42) return false;
+  const count = thread.argc;
+  const behind = thread.next;
+  while (load<u8>(at) != 13) at++;
+  parseArguments(thread, at + 2, 1);
+  setArgument(thread, 1, thread.next, <u32>(behind - thread.next));
+  thread.argc = count;
+  thread.next = behind;
+  return true;
 }
 
 /** Fills `argv` with `count` arguments. The first one begins at `from`. */
