@@ -228,6 +228,8 @@ export const engineLimits = {
   scoreOperationElementsMax: 16_384,
   /** The length of these members together. Hashing them takes about 10 ms. */
   combinedBytesMax: 33_554_432,
+  /** ZINTER and ZDIFF look up the members of a short source in long ones. Each look-up counts as this many members. */
+  scoreLookupElements: 4,
   /** Consumer groups of all streams of one XREADGROUP. It searches and copies them in one step. */
   readGroupsBytesMax: 33_554_432,
   /** Members that GEOSEARCH and its relatives find in an area. With all details, this takes 5 ms. */

@@ -103,6 +103,20 @@ const onListedSortedSet = (...commands: readonly Buffer[]) => {
 const onShortSortedSet = (...commands: readonly Buffer[]) => {
   return () => Buffer.concat([fullSortedSet(4), ...commands]);
 };
+/** Adds the most look-ups in a long sorted set to an example. `words` are in front of the number of keys. */
+const withLookups = (example: () => Buffer, ...words: Words) => {
+  const { scoreOperationElementsMax, scoreLookupElements } = engineLimits;
+  const count = Math.floor(scoreOperationElementsMax / (1 + scoreLookupElements));
+  return () =>
+    Buffer.concat([
+      example(),
+      fullSortedSet(),
+      one('DEL', '{t}set'),
+      // All these members are in the result.
+      one('SADD', '{t}set', ...names(count, words[0]?.startsWith('ZDIFF') ? 'absent' : '0')),
+      repeat(5, ...words, '2', '{t}set', '{t}zset'),
+    ]);
+};
 /** Fills a sorted set with places in an area of about 90 by 110 kilometres. */
 const fullPlaces = (): Buffer =>
   Buffer.concat([
@@ -293,12 +307,23 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
   ZPOPMIN: onSortedSet(repeat(20, 'ZPOPMIN', '{t}zset'), repeat(2, 'ZPOPMIN', '{t}zset', '20000')),
   ZPOPMAX: onSortedSet(repeat(20, 'ZPOPMAX', '{t}zset'), repeat(2, 'ZPOPMAX', '{t}zset', '20000')),
   ZUNION: onShortSortedSet(repeat(2, 'ZUNION', '1', '{t}zset', 'WEIGHTS', '-3', 'WITHSCORES')),
-  ZINTER: onShortSortedSet(repeat(2, 'ZINTER', '1', '{t}zset', 'WEIGHTS', '-3', 'WITHSCORES')),
-  ZDIFF: onShortSortedSet(repeat(2, 'ZDIFF', '1', '{t}zset', 'WITHSCORES')),
-  ZINTERCARD: onShortSortedSet(repeat(2, 'ZINTERCARD', '1', '{t}zset')),
+  ZINTER: withLookups(
+    onShortSortedSet(repeat(2, 'ZINTER', '1', '{t}zset', 'WEIGHTS', '-3', 'WITHSCORES')),
+    'ZINTER',
+  ),
+  ZDIFF: withLookups(onShortSortedSet(repeat(2, 'ZDIFF', '1', '{t}zset', 'WITHSCORES')), 'ZDIFF'),
+  ZINTERCARD: withLookups(onShortSortedSet(repeat(2, 'ZINTERCARD', '1', '{t}zset')), 'ZINTERCARD'),
   ZUNIONSTORE: onShortSortedSet(repeat(2, 'ZUNIONSTORE', '{t}x', '1', '{t}zset', 'WEIGHTS', '-3')),
-  ZINTERSTORE: onShortSortedSet(repeat(2, 'ZINTERSTORE', '{t}x', '1', '{t}zset', 'WEIGHTS', '-3')),
-  ZDIFFSTORE: onShortSortedSet(repeat(2, 'ZDIFFSTORE', '{t}x', '1', '{t}zset')),
+  ZINTERSTORE: withLookups(
+    onShortSortedSet(repeat(2, 'ZINTERSTORE', '{t}x', '1', '{t}zset', 'WEIGHTS', '-3')),
+    'ZINTERSTORE',
+    '{t}x',
+  ),
+  ZDIFFSTORE: withLookups(
+    onShortSortedSet(repeat(2, 'ZDIFFSTORE', '{t}x', '1', '{t}zset')),
+    'ZDIFFSTORE',
+    '{t}x',
+  ),
   ZMPOP: onSortedSet(repeat(2, 'ZMPOP', '1', '{t}zset', 'MAX', 'COUNT', '20000')),
   BZPOPMIN: onSortedSet(repeat(20, 'BZPOPMIN', '{t}zset', '0')),
   BZPOPMAX: onSortedSet(repeat(20, 'BZPOPMAX', '{t}zset', '0')),

@@ -3,6 +3,9 @@
  * the score 1.
  *
  * The members of the result are in a table (item-table.ts), and their scores in a list with the same numbers.
+ *
+ * An intersection or a difference contains only members of one source, its base. If another source is much longer, the
+ * command looks up these members there, and doesn't read the others.
  */
 import {
   COMBINED_BYTES_MAX,
@@ -18,6 +21,7 @@ import {
   MESSAGE_SYNTAX_LENGTH,
   MESSAGE_WEIGHT,
   MESSAGE_WEIGHT_LENGTH,
+  SCORE_LOOKUP_ELEMENTS,
   SCORE_OPERATION_ELEMENTS_MAX,
   WORD_AGGREGATE,
   WORD_AGGREGATE_END,
@@ -71,9 +75,11 @@ import {
   replyMembersHeader,
   replyScore,
 } from './collection-reply';
-import { selectFirst, selectNext } from './hash-pages';
-import { addEntry, entryAt, findEntry, freeTable, freeTemporary, ItemTable, makeTable, takeTemporary } from './item-table';
-import { elementEnd, itemEnd, scoreOfItem } from './page';
+import { selectFirst, selectNext, selectPageOf } from './hash-pages';
+import { addEntry, entryAt, findEntry, freeTable, freeTemporary, ItemEntry, ItemTable, makeTable, takeTemporary } from './item-table';
+import { viewMembers } from './large-sorted-set';
+import { elementEnd, findElement, itemEnd, scoreOfItem } from './page';
+import { collectionAt } from './page-records';
 import { orderScored, Scored, SCORED_BYTES, scoredAt, storeScored } from './scored-elements';
 import { bytesOfPages, DIFFERENCE, INTERSECTION, UNION } from './set-operations';
 
@@ -181,32 +187,61 @@ function findSources(thread: Thread, shard: Shard, side: Side): bool {
   return true;
 }
 
+/** Returns the sources in the order in which they are combined, so the base is the first one. */
+function orderSources(thread: Thread, operation: Operation, keys: u32): usize {
+  if (operation.kind == DIFFERENCE) return operation.sources;
+  for (let key: u32 = 0; key < keys; key++) {
+    const source = scoredAt(operation.sources, key);
+    // As in Redis, the smallest source is the first one. No two numbers are the same.
+    source.score = <f64>openSource(thread, source) * 65536 + key;
+  }
+  return orderScored(thread, operation.sources, operation.sources + keys * SCORED_BYTES, keys);
+}
+
+/** Makes a source the target of the thread, and returns the number of its members. */
+function openSource(thread: Thread, source: Scored): u32 {
+  setPage(thread, targetOf(thread), source.item);
+  return source.item == 0 ? 0 : elementsOf(targetOf(thread), widthOfSource(source));
+}
+
+/** Whether looking up the `members` of the base in the open source takes less time than reading all of it. */
+function isSearchedSource(operation: Operation, source: Target, members: u32): bool {
+  // A small collection has only one page, which each look-up would read again.
+  if (operation.kind == UNION || source.collection == 0) return false;
+  return <u64>collectionAt(source.collection).elements > <u64>members * SCORE_LOOKUP_ELEMENTS;
+}
+
+/** Counts the work of reading the sources. Returns how many members the result can have, or -1 if they exceed a limit. */
+function measureSources(thread: Thread, operation: Operation, sources: usize, keys: u32): i32 {
+  const target = targetOf(thread);
+  const members = openSource(thread, scoredAt(sources, 0));
+  if (members > SCORE_OPERATION_ELEMENTS_MAX) return -1;
+  const baseBytes = bytesOfPages(target);
+  let total = members;
+  let read = baseBytes;
+  let round: u32 = 1;
+  for (; round < keys; round++) {
+    const elements = openSource(thread, scoredAt(sources, round));
+    const searches = isSearchedSource(operation, target, members);
+    const cost = searches ? members * SCORE_LOOKUP_ELEMENTS : elements;
+    if (cost > SCORE_OPERATION_ELEMENTS_MAX - total) break;
+    total += cost;
+    read += searches ? baseBytes : bytesOfPages(target);
+  }
+  thread.work += max(total >> 4, <u32>(read >> 14));
+  if (round < keys || read > COMBINED_BYTES_MAX) return -1;
+  return operation.kind == UNION ? total : members;
+}
+
 /** Makes the list of the result. Returns PROCEED, or what the command must return. */
 function combine(thread: Thread): i32 {
   const operation = operationOf(thread);
   const keys = operation.end - operation.first;
-  const target = targetOf(thread);
-  let total: u64 = 0;
-  let read: u64 = 0;
-  for (let key: u32 = 0; key < keys; key++) {
-    const source = scoredAt(operation.sources, key);
-    setPage(thread, target, source.item);
-    const elements = source.item == 0 ? 0 : elementsOf(target, widthOfSource(source));
-    total += elements;
-    if (elements != 0 && total <= SCORE_OPERATION_ELEMENTS_MAX) read += bytesOfPages(target);
-    // As in Redis, the smallest source is the first one. No two numbers are the same.
-    source.score = operation.kind == DIFFERENCE ? key : <f64>elements * 65536 + key;
-  }
-  if (total > SCORE_OPERATION_ELEMENTS_MAX || read > COMBINED_BYTES_MAX) {
-    thread.work += <u32>(read >> 14);
-    return fail(thread, MESSAGE_LONG_SCORE_OPERATION, MESSAGE_LONG_SCORE_OPERATION_LENGTH);
-  }
-  thread.work += max(<u32>total >> 4, <u32>(read >> 14));
-  const spare = operation.sources + keys * SCORED_BYTES;
-  const sources = orderScored(thread, operation.sources, spare, keys);
-  const bytes = <u32>total * SCORED_BYTES * 2 + 16;
-  const memory = makeBuffer(thread, bytes);
-  const table = memory == 0 ? changetype<ItemTable>(<usize>0) : makeTable(thread, <u32>total);
+  const sources = orderSources(thread, operation, keys);
+  const capacity = measureSources(thread, operation, sources, keys);
+  if (capacity < 0) return fail(thread, MESSAGE_LONG_SCORE_OPERATION, MESSAGE_LONG_SCORE_OPERATION_LENGTH);
+  const memory = makeBuffer(thread, <u32>capacity * SCORED_BYTES * 2 + 16);
+  const table = memory == 0 ? changetype<ItemTable>(<usize>0) : makeTable(thread, <u32>capacity);
   if (changetype<usize>(table) == 0) {
     if (memory != 0) dropBlob(thread, memory);
     return failOutOfMemory(thread);
@@ -225,7 +260,7 @@ function combine(thread: Thread): i32 {
   freeTable(thread, table);
   operation.memory = memory;
   operation.count = count;
-  operation.list = orderScored(thread, memory, memory + <usize>(<u32>total) * SCORED_BYTES, count);
+  operation.list = orderScored(thread, memory, memory + <usize>(<u32>capacity) * SCORED_BYTES, count);
   return PROCEED;
 }
 
@@ -245,10 +280,30 @@ function addSource(thread: Thread, operation: Operation, table: ItemTable, list:
   setPage(thread, target, source.item);
   const width = widthOfSource(source);
   const weight = weightAt(thread, operation, source.bytes);
+  if (round > 0 && isSearchedSource(operation, target, table.count)) {
+    searchSource(thread, table, list, width, weight, round);
+    return;
+  }
   selectFirst(target);
   do {
     addPage(operation, table, list, target, width, weight, round);
   } while (selectNext(target));
+}
+
+/** Looks up each member that is still in the result in the open source. */
+function searchSource(thread: Thread, table: ItemTable, list: usize, width: u32, weight: f64, round: u32): void {
+  const operation = operationOf(thread);
+  const target = targetOf(thread);
+  if (width == 2) viewMembers(target);
+  const wanted = operation.kind == INTERSECTION ? round - 1 : 0;
+  for (let number: u32 = 1; number <= table.count; number++) {
+    const entry = entryAt(table, number);
+    if (entry.argument != wanted) continue;
+    thread.work++;
+    selectPageOf(target, entry.item, entry.bytes);
+    const at = findElement(target.page, target.end, width, entry.item, entry.bytes);
+    if (at != 0) combineMember(operation, list, entry, (width == 2 ? scoreOfItem(itemEnd(at)) : 1) * weight, round);
+  }
 }
 
 function addPage(
@@ -267,24 +322,30 @@ function addPage(
     const before = table.count;
     const entry = adds ? addEntry(table, at, bytes) : findEntry(table, at, bytes);
     if (changetype<usize>(entry) == 0) continue;
-    if (operation.kind == DIFFERENCE && round > 0) {
-      entry.argument = 1;
-      continue;
-    }
     let score = (width == 2 ? scoreOfItem(item) : 1) * weight;
-    if (isNaN(score)) score = 0;
-    if (table.count != before) {
+    // Infinity times 0 is 0. As in Redis, this doesn't apply to the later sources of an intersection.
+    if (adds && isNaN(score)) score = 0;
+    if (table.count == before) {
+      combineMember(operation, list, entry, score, round);
+    } else {
       scoredAt(list, before).score = score;
       entry.found = <usize>before;
-      continue;
     }
-    if (operation.kind == INTERSECTION) {
-      if (entry.argument != round - 1) continue;
-      entry.argument = round;
-    }
-    const scored = scoredAt(list, <u32>entry.found);
-    scored.score = aggregate(operation.aggregate, scored.score, score);
   }
+}
+
+/** Notes that another source contains a member of the table, with this weighted score. */
+function combineMember(operation: Operation, list: usize, entry: ItemEntry, score: f64, round: u32): void {
+  if (operation.kind == DIFFERENCE) {
+    entry.argument = 1;
+    return;
+  }
+  if (operation.kind == INTERSECTION) {
+    if (entry.argument != round - 1) return;
+    entry.argument = round;
+  }
+  const scored = scoredAt(list, <u32>entry.found);
+  scored.score = aggregate(operation.aggregate, scored.score, score);
 }
 
 function aggregate(way: u32, a: f64, b: f64): f64 {
