@@ -1,4 +1,3 @@
-import { createCipheriv, createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -7,6 +6,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { limits } from './limits.ts';
+import { cipherSuite, expandLabel, sealFirstRecord } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
 const certificates = { ...makeAuthority().issue('node'), authorities: undefined };
@@ -38,8 +38,7 @@ async function staysOpen(makeBytes: (secret: Buffer) => Buffer): Promise<boolean
   const plain = connect((server.address() as AddressInfo).port, '127.0.0.1');
   const wire = new Duplex({ read: () => {}, write: (bytes, _, done) => plain.write(bytes, done) });
   plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
-  const ciphers = 'TLS_AES_128_GCM_SHA256';
-  const client = connectTls({ socket: wire, rejectUnauthorized: false, ciphers });
+  const client = connectTls({ socket: wire, rejectUnauthorized: false, ciphers: cipherSuite });
   const secret = new Promise<Buffer>((resolve) => {
     client.on('keylog', (line) => {
       const [label, , hex = ''] = String(line).trim().split(' ');
@@ -59,17 +58,7 @@ async function staysOpen(makeBytes: (secret: Buffer) => Buffer): Promise<boolean
 
 /** Returns `count` records with the message KeyUpdate, and then one with data (RFC 8446). */
 function updateKeys(secret: Buffer, count: number): Buffer {
-  const content = Buffer.from(count === 0 ? 'data\x17' : '\x18\0\0\x01\0\x16');
-  const header = Buffer.from([0x17, 3, 3, 0, content.length + 16]);
-  const key = expandLabel(secret, 'key', 16);
-  const cipher = createCipheriv('aes-128-gcm', key, expandLabel(secret, 'iv', 12)).setAAD(header);
-  const parts: Buffer[] = [header, cipher.update(content), cipher.final(), cipher.getAuthTag()];
-  if (count > 0) parts.push(updateKeys(expandLabel(secret, 'traffic upd', 32), count - 1));
-  return Buffer.concat(parts);
-}
-
-function expandLabel(secret: Buffer, label: string, bytes: number): Buffer {
-  const name = Buffer.from(`tls13 ${label}`);
-  const info = Buffer.from([0, bytes, name.length, ...name, 0, 1]);
-  return createHmac('sha256', secret).update(info).digest().subarray(0, bytes);
+  if (count === 0) return sealFirstRecord(secret, 'data\x17');
+  const rest = updateKeys(expandLabel(secret, 'traffic upd', 32), count - 1);
+  return Buffer.concat([sealFirstRecord(secret, '\x18\0\0\x01\0\x16'), rest]);
 }

@@ -1,4 +1,4 @@
-import { createCipheriv, createHmac, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { StreamSocket } from './stream-socket.ts';
+import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
 const authority = makeAuthority();
@@ -62,27 +63,14 @@ describe('an invalid record from a client with certificates', () => {
     const socket = (await link.accepted) as Socket;
     link.client.resume();
     await new Promise((resolve) => socket.resume().write('reply', resolve));
-    link.receive(sealFirstRecord(link.secrets, Buffer.from([24, 0, 0, 1, 22])));
+    const secret = link.secrets.find((line) => line.startsWith('CLIENT_TRAFFIC'))?.split(' ')[2];
+    link.receive(sealFirstRecord(Buffer.from(secret ?? '', 'hex'), '\x18\0\0\x01\x16'));
+    expect(socket.destroyed).to.equal(false);
     socket.end();
     link.receive(invalidRecord);
     await new Promise((resolve) => socket.on('close', resolve));
   });
 });
-
-/** Encrypts a client's first record after the handshake (RFC 8446). `content` ends with its type. */
-function sealFirstRecord(secrets: readonly string[], content: Buffer): Buffer {
-  const [, , secret = ''] =
-    secrets.find((line) => line.startsWith('CLIENT_TRAFFIC'))?.split(' ') ?? [];
-  const expand = (label: string, length: number): Buffer =>
-    createHmac('sha384', Buffer.from(secret, 'hex'))
-      .update(Buffer.from([0, length, label.length, ...Buffer.from(label), 0, 1]))
-      .digest()
-      .subarray(0, length);
-  const header = Buffer.from([23, 3, 3, 0, content.length + 16]);
-  const cipher = createCipheriv('aes-256-gcm', expand('tls13 key', 32), expand('tls13 iv', 12));
-  cipher.setAAD(header);
-  return Buffer.concat([header, cipher.update(content), cipher.final(), cipher.getAuthTag()]);
-}
 
 /** The client's certificate is valid, and `others` of about 300 bytes follow it. */
 async function connectWithChain(maxVersion: SecureVersion, others: number) {
@@ -100,6 +88,7 @@ async function connectWithChain(maxVersion: SecureVersion, others: number) {
     key: own.key,
     ca: authority.certificate,
     maxVersion,
+    ciphers: `${cipherSuite}:HIGH`,
   });
   const secrets: string[] = [];
   client.on('error', ignore).on('keylog', (line) => secrets.push(String(line)));
