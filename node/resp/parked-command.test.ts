@@ -62,19 +62,19 @@ describe('a write behind a slow batch', () => {
     const outcome = waitBehindBatch((ms) => ({ ...leader, readUntilMs: ms + promiseMs }));
     expect(outcome).to.deep.equal({
       error: 'TRYAGAIN',
-      waitedMs: serverLimits.slowBatchPatienceMs,
+      waitedMs: serverLimits.slowShardPatienceMs,
     });
   });
 
   it('waits longer if the promises arrive late, or the leader hands over', () => {
     const late = waitBehindBatch((ms) => ({ ...leader, readUntilMs: ms - 100 }));
-    expect(late.waitedMs).to.equal(serverLimits.slowBatchPatienceMs);
+    expect(late.waitedMs).to.equal(serverLimits.slowShardPatienceMs);
     const handing = waitBehindBatch((ms) => ({
       ...leader,
       writable: false,
       readUntilMs: ms + 100,
     }));
-    expect(handing.waitedMs).to.be.at.least(serverLimits.slowBatchPatienceMs);
+    expect(handing.waitedMs).to.be.at.least(serverLimits.slowShardPatienceMs);
   });
 
   it('is refused soon if the leader is isolated', () => {
@@ -83,7 +83,7 @@ describe('a write behind a slow batch', () => {
 
   it('waits longer if its thread is stalled, but not for ever', () => {
     const { waitedMs } = waitBehindBatch(isolated, { stallMs: usualMs });
-    expect(waitedMs).to.equal(serverLimits.slowBatchPatienceMs);
+    expect(waitedMs).to.equal(serverLimits.slowShardPatienceMs);
   });
 
   it('does not count the time in which it waits for other clients', () => {

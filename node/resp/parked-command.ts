@@ -90,7 +90,7 @@ export class ParkedCommand implements Parked {
   }
 
   #hasWaitedLongest(nowMs: number): boolean {
-    return nowMs - this.#sinceMs >= serverLimits.slowBatchPatienceMs;
+    return nowMs - this.#sinceMs >= serverLimits.slowShardPatienceMs;
   }
 
   /** Whether the replicas still answer. On a busy host, their promises can have run out for a moment. */

@@ -294,7 +294,7 @@ export const serverLimits = {
    * The same in milliseconds while the leader still gets promises, or its own thread is stalled. It covers the
    * time until a slow disk counts as broken. Longer: clients time out first.
    */
-  slowBatchPatienceMs: 8_000,
+  slowShardPatienceMs: 8_000,
   /**
    * A thread was stalled if it notices the end of a command's patience this late. Shorter: clients of an isolated
    * leader on a busy host try another node later.
