@@ -32,10 +32,14 @@ describe('the least memory of a node', () => {
     ),
   );
 
-  for (const scriptLimitFactor of [1, 2, 4, 8]) {
-    it(`is exactly what nodes need, with the factor ${scriptLimitFactor} for scripts`, () => {
+  const settings = [
+    ...[1, 2, 4, 8].map((scriptLimitFactor) => ({ scriptLimitFactor })),
+    ...[1, 128].map((subscriptionMebibytes) => ({ subscriptionMebibytes })),
+  ];
+  for (const setting of settings) {
+    it(`is exactly what nodes need, with ${JSON.stringify(setting)}`, () => {
       for (const budgetPercent of [75, 10, 11]) {
-        for (const needs of cases.map((one) => ({ ...one, scriptLimitFactor, budgetPercent }))) {
+        for (const needs of cases.map((one) => ({ ...one, ...setting, budgetPercent }))) {
           const least = leastMemoryMebibytes(needs);
           const text = `${JSON.stringify(needs)}: ${least} MiB`;
           expect(canStart(least, needs), text).to.equal(true);

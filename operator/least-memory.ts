@@ -4,6 +4,7 @@ export interface MemoryNeeds {
   readonly threads: number;
   /** Redis clients at the same time. Undefined: the default of nodes. */
   readonly connections: number | undefined;
+  readonly subscriptionMebibytes?: number | undefined;
   readonly usesTls: boolean;
   readonly hasVolume: boolean;
   readonly budgetPercent: number;
@@ -43,6 +44,9 @@ function reservedMebibytes(limit: number, needs: MemoryNeeds): number {
     needs.usesTls
       ? sizeOf(memory.tlsConnections, connections)
       : (connections * memory.connectionKibibytes) / 1024,
+    needs.subscriptionMebibytes === undefined
+      ? sizeOf(memory.subscriptions, threads)
+      : needs.subscriptionMebibytes * memory.heapGrowthMax * threads,
     sizeOf(memory.grpcConnections, connections),
     Math.max(sizeOf(memory.calls), memory.messagesMebibytes) + memory.messagesMebibytes,
     ...Object.values(memory.ofNode).map((part) => sizeOf(part)),

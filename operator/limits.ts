@@ -331,8 +331,10 @@ export const limits = {
       input: { share: 1 / 64, mebibytesMax: 64 },
       output: { share: 1 / 32, mebibytesMax: 64 },
       publications: { share: 1 / 256, mebibytesMax: 32 },
-      subscriptions: { share: 1 / 128, mebibytesMax: 32 },
     },
+    subscriptions: { share: 1 / 128, mebibytesMax: 32 },
+    /** A thread reserves this multiple of `clients.subscriptionMebibytes` instead. */
+    heapGrowthMax: 4,
   },
   /** The promise for each step of `scriptLimitFactor`. It has five heartbeats, and a script should delay at most one. */
   scriptFactorPromiseMs: 250,

@@ -96,7 +96,10 @@ export interface RDbClusterSpec {
   readonly authentication?: Authentication;
   readonly users?: readonly SpecUser[];
   readonly tls?: Tls;
-  readonly clients?: Sources & { readonly maxConnections?: number };
+  readonly clients?: Sources & {
+    readonly maxConnections?: number;
+    readonly subscriptionMebibytes?: number;
+  };
   readonly monitoring?: Sources & { readonly perShardMetrics?: boolean };
   readonly scriptLimitFactor?: number;
   readonly logLevel?: 'trace' | 'debug' | 'info' | 'warn' | 'error';
@@ -381,7 +384,7 @@ export const specFields = {
     clientCertificates: true,
     plainConnections: true,
   } satisfies Fields<Tls>,
-  clients: { from: true, maxConnections: true } satisfies Fields<
+  clients: { from: true, maxConnections: true, subscriptionMebibytes: true } satisfies Fields<
     NonNullable<RDbClusterSpec['clients']>
   >,
   monitoring: { from: true, perShardMetrics: true } satisfies Fields<

@@ -111,10 +111,10 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
         `raise failover.promiseMilliseconds to ${promiseMsMin}`,
     );
   }
-  const connections = spec.clients?.maxConnections;
+  const { maxConnections: connections, subscriptionMebibytes } = spec.clients ?? {};
   const { budgetPercent } = spec.memory;
   const neededMebibytes = leastMemoryMebibytes({
-    ...{ threads, connections, scriptLimitFactor, budgetPercent },
+    ...{ threads, connections, subscriptionMebibytes, scriptLimitFactor, budgetPercent },
     usesTls: certificateSecretOf(cluster) !== undefined,
     hasVolume: spec.persistence?.mode === 'Log',
   });
@@ -123,6 +123,7 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
     const remedies = [
       'threads',
       ...(connections === undefined ? [] : ['clients.maxConnections']),
+      ...(subscriptionMebibytes === undefined ? [] : ['clients.subscriptionMebibytes']),
       ...(scriptLimitFactor > 1 ? ['scriptLimitFactor'] : []),
     ].join(' or ');
     const advice =

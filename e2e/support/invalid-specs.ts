@@ -162,6 +162,11 @@ export const invalidClusters: readonly Row[] = [
     spec: { scriptLimitFactor: 9 },
     message: /spec\.scriptLimitFactor.*less than or equal to 8/,
   },
+  {
+    why: 'too much memory for subscriptions',
+    spec: { clients: { subscriptionMebibytes: 129 } },
+    message: /spec\.clients\.subscriptionMebibytes.*less than or equal to 128/,
+  },
   { why: 'no threads', spec: { threads: 0 }, message: /spec\.threads.*greater than or equal to 1/ },
   {
     why: 'more threads than fit into the memory',

@@ -45,6 +45,8 @@ export const limits = {
   connectionsMax: 1_000_000,
   /** With more, a script reaches its limits for writes first, which don't grow. */
   scriptLimitFactorMax: 8,
+  /** Subscriptions of one thread. Larger: the growth of their tables pauses the thread too long. */
+  subscriptionMebibytesMax: 128,
   /** Also bounds how many bytes the engine copies at once for a request. */
   keyBytesMax: 64 * 1024,
   valueBytesMax: 64 * mebibyte,

@@ -376,6 +376,15 @@ export const settings = {
     meaning:
       'Multiplies the time and the memory of a script, and the time of a transaction. A promise should have 250 ms times this factor. A higher factor needs a higher memory limit.',
   }),
+  subscriptionMebibytes: integer({
+    name: 'RDB_SUBSCRIPTION_MEBIBYTES',
+    min: 1,
+    max: limits.subscriptionMebibytesMax,
+    fallback: undefined,
+    defaultText: '1/128 of the memory limit, divided by the data threads, at most 32',
+    meaning:
+      'MiB of each data thread for subscriptions, and for the names of keys that clients cache. If you set it, the node reserves four times as much.',
+  }),
   connectionsMax: integer({
     name: 'RDB_CONNECTIONS_MAX',
     min: 1,

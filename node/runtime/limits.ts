@@ -125,6 +125,8 @@ export const serverLimits = {
    */
   subscriptionShare: 1 / 128,
   subscriptionBytesMax: 32 * mebibyte,
+  /** V8 lets a heap grow to this multiple of its live objects before it collects old garbage. */
+  heapGrowthMax: 4,
   /** Time between two looks whether the volume has everything, while a client waits with SAVE. */
   syncCheckMs: 10,
   /** Longest time-out of BLPOP and its relatives. The engine refuses longer ones, as Redis does. */

@@ -19,6 +19,8 @@ export interface ServingMemory {
   readonly publicationBytes: number;
   /** Subscriptions of all clients, and the names of keys that they cache. */
   readonly subscriptionBytes: number;
+  /** Ended subscriptions that the garbage collector has not freed yet. Only reserved if their room is configured. */
+  readonly endedSubscriptionBytes: number;
   /** Idle gRPC connections. */
   readonly grpcConnectionBytes: number;
   /** gRPC calls in progress, with their requests and responses. */
@@ -28,6 +30,7 @@ export interface ServingMemory {
 }
 
 export interface ServingMemoryInput {
+  /** Bytes that the whole process can use. */
   readonly memoryLimitBytes: number;
   readonly threads: number;
   readonly connectionsMax: number;
@@ -35,6 +38,8 @@ export interface ServingMemoryInput {
   readonly usesTls: boolean;
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
+  /** Room for the subscriptions of each thread. Default: a share of the limit. */
+  readonly subscriptionMebibytes?: number | undefined;
 }
 
 /** Returns the number of RESP connections for which a node has reserved memory. */
@@ -47,7 +52,8 @@ export function reservedConnections(
 }
 
 export function servingBounds(input: ServingMemoryInput): ServingMemory {
-  const { memoryLimitBytes: limit, threads, connectionsMax } = input;
+  const { memoryLimitBytes: limit, threads, connectionsMax, subscriptionMebibytes = 0 } = input;
+  const configuredBytes = subscriptionMebibytes * 2 ** 20 * threads;
   const message = input.keyBytesMax + input.valueBytesMax + serverLimits.commandOverheadBytes;
   const share = (part: number, mostOfThread: number): number =>
     Math.floor(Math.min(limit * part, mostOfThread * threads));
@@ -63,7 +69,9 @@ export function servingBounds(input: ServingMemoryInput): ServingMemory {
     inputBytes: share(serverLimits.inputShare, serverLimits.inputBytesMax),
     outputBytes: share(serverLimits.outputShare, serverLimits.outputBytesMax),
     publicationBytes: share(serverLimits.publicationShare, serverLimits.publicationBytesMax),
-    subscriptionBytes: share(serverLimits.subscriptionShare, serverLimits.subscriptionBytesMax),
+    subscriptionBytes:
+      configuredBytes || share(serverLimits.subscriptionShare, serverLimits.subscriptionBytesMax),
+    endedSubscriptionBytes: configuredBytes * (serverLimits.heapGrowthMax - 1),
     grpcConnectionBytes: Math.floor(
       Math.min(
         limit * serverLimits.grpcConnectionShare,

@@ -155,6 +155,16 @@ describe('configuration of a node', () => {
     expect(configuration.budget.budgetBytes).to.be.within(2 * 2 ** 30, 3 * 2 ** 30);
   });
 
+  it('takes the configured memory for subscriptions and their garbage from the data', () => {
+    const budgetWith = (mebibytes: string): MemoryBudget =>
+      readConfiguration({ ...minimal, RDB_SUBSCRIPTION_MEBIBYTES: mebibytes }, [], fromFiles(v2))
+        .configuration.budget;
+    const [small, large] = [budgetWith('10'), budgetWith('30')];
+    expect(large.bounds.serving.subscriptionBytes).to.equal(2 * 30 * mebibyte);
+    expect(small.budgetBytes - large.budgetBytes).to.equal(4 * 2 * 20 * mebibyte);
+    expect(() => budgetWith('128')).to.throw(/lower .*RDB_SUBSCRIPTION_MEBIBYTES/);
+  });
+
   it('names RDB_MEMORY_LIMIT if it is too small', () => {
     const environment = { ...minimal, RDB_MEMORY_LIMIT: '100Mi' };
     expect(() => readConfiguration(environment, [], fromFiles(v2))).to.throw(

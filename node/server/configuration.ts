@@ -68,6 +68,7 @@ function deriveConfiguration(settings: Settings, read: ReadFile): NodeConfigurat
     threads,
     connectionsMax: settings.connectionsMax,
     scriptLimitFactor: settings.scriptLimitFactor,
+    subscriptionMebibytes: settings.subscriptionMebibytes,
     usesTls: settings.tlsDirectory !== undefined,
     keyBytesMax: settings.keyBytesMax,
     valueBytesMax: settings.valueBytesMax,

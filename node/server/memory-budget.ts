@@ -11,19 +11,16 @@ import { limits } from '../config/limits.ts';
 import { showBytes } from '../config/setting.ts';
 import { volumeBytesMax } from '../persistence/limits.ts';
 import { type ReplicationMemory, replicationBounds } from '../replication/replication-memory.ts';
-import { type ServingMemory, servingBounds } from '../runtime/serving-memory.ts';
+import {
+  type ServingMemory,
+  type ServingMemoryInput,
+  servingBounds,
+} from '../runtime/serving-memory.ts';
 
-export interface BudgetInput {
-  /** Bytes that the whole process can use. */
-  readonly memoryLimitBytes: number;
+export interface BudgetInput extends ServingMemoryInput {
   /** Where the limit comes from, for error messages. */
   readonly origin: string;
   readonly percent: number;
-  readonly threads: number;
-  readonly connectionsMax: number;
-  readonly usesTls: boolean;
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
   /** The node stores its data on a volume. */
   readonly hasVolume?: boolean;
   /** Larger scripts need a larger heap in each thread. Default: 1. */
@@ -106,7 +103,8 @@ export function computeMemoryBudget(input: BudgetInput): MemoryBudget {
       `${threads} threads, ${input.connectionsMax} connections and values of ` +
         `${showBytes(input.valueBytesMax)} leave ${Math.max(0, Math.floor(wanted / 2 ** 20))}Mi of it for data, and ` +
         `${showBytes(leastBytes)} are needed: raise it, or lower RDB_THREADS, RDB_CONNECTIONS_MAX or RDB_VALUE_BYTES_MAX` +
-        (scriptLimitFactor > 1 ? ', or RDB_SCRIPT_LIMIT_FACTOR' : ''),
+        (scriptLimitFactor > 1 ? ', or RDB_SCRIPT_LIMIT_FACTOR' : '') +
+        (input.subscriptionMebibytes === undefined ? '' : ', or RDB_SUBSCRIPTION_MEBIBYTES'),
     );
   }
   const overhead = limits.arenaOverheadBytes + fixed;

@@ -88,6 +88,21 @@ describe('the settings of the pods', () => {
     expect(byName.get('RDB_SCRIPT_LIMIT_FACTOR')?.parse('8')).to.have.property('value', 8);
   });
 
+  it('contain the memory for subscriptions, if the limit allows it', () => {
+    const clients = { subscriptionMebibytes: 128 };
+    const resources = { limits: { memory: '512Mi' } };
+    const changed = { ...cluster, spec: { ...cluster.spec, clients, resources } };
+    const resolved = resolveSpec(changed);
+    expect(resolved.problems.join()).to.contain('clients.subscriptionMebibytes lower');
+    const template = buildTemplate(changed, {
+      ...{ resolved, image: 'image', files: {}, delivery: mountDirectories('demo') },
+    });
+    const name = 'RDB_SUBSCRIPTION_MEBIBYTES';
+    expect(JSON.stringify(template.spec)).to.contain(JSON.stringify({ name, value: '128' }));
+    expect(byName.get(name)?.parse('128')).to.have.property('value', 128);
+    expect(JSON.stringify(spec)).not.to.contain(name);
+  });
+
   it('follow the fields that few clusters have', () => {
     const more: Partial<typeof defaultSpec> = {
       clients: { maxConnections: 20_000 },

@@ -169,6 +169,9 @@ function environment(
     ...(spec.clients?.maxConnections === undefined
       ? []
       : [plain('RDB_CONNECTIONS_MAX', spec.clients.maxConnections)]),
+    ...(spec.clients?.subscriptionMebibytes === undefined
+      ? []
+      : [plain('RDB_SUBSCRIPTION_MEBIBYTES', spec.clients.subscriptionMebibytes)]),
     ...(spec.scriptLimitFactor === undefined
       ? []
       : [plain('RDB_SCRIPT_LIMIT_FACTOR', spec.scriptLimitFactor)]),
