@@ -119,6 +119,17 @@ describe('hostile scripts', () => {
     }
   });
 
+  it('can not fill their result with errors about a table that contains itself', () => {
+    const evaluate = makeEvaluator();
+    for (const cycle of [
+      't.map = {[t] = t}',
+      't[1] = t t[2] = t',
+      't.set = {[t] = 1, [{t}] = 1}',
+    ]) {
+      expect(evaluate(`local t = {} ${cycle} return t`), cycle).to.match(/more than 2 MiB/);
+    }
+  });
+
   it('can not recurse to the end of the stack with pcall alone', () => {
     const evaluate = makeEvaluator();
     const script = 'local all = {setmetatable({}, {__call = pcall})()} return {#all, all[#all]}';

@@ -168,7 +168,7 @@ function toInteger(value: number): string {
 }
 
 function encodeTable(table: LuaTable, versions: ReplyVersions, depth: number): string {
-  if (depth >= depthMax) return '-ERR reached lua stack limit\r\n';
+  if (depth >= depthMax) return countCopy('-ERR reached lua stack limit\r\n');
   const error = table.get('err');
   if (typeof error === 'string') return encodeError(countLine(countCopy(error)));
   const status = table.get('ok');
