@@ -2,6 +2,7 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { Connection } from './api-server-connection.ts';
+import { type BoundedJson, OversizedObject } from './bounded-json.ts';
 import { KubernetesError } from './kubernetes-error.ts';
 import { keepAliveProbeMs, responseBytesMax, retryAfterMsMax } from './limits.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -12,6 +13,8 @@ export interface HttpRequest {
   readonly path: string;
   readonly body?: unknown;
   readonly contentType?: string;
+  /** Parses a successful answer. The default reads all of it first. */
+  readonly parser?: BoundedJson | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
    * Time until the whole answer has arrived, in milliseconds. For a stream, time until its headers
@@ -36,6 +39,10 @@ export async function sendRequest(
   const exchange = new Exchange(connection, scheduler, request);
   try {
     const response = await exchange.receiveHeaders();
+    if (request.parser !== undefined && isSuccess(response)) {
+      const body = await parseBounded(request, response, request.parser);
+      return { status: response.statusCode ?? 0, body };
+    }
     const text = await textOf(response);
     return { status: response.statusCode ?? 0, body: parseAnswer(request, response, text) };
   } catch (error) {
@@ -161,6 +168,19 @@ async function textOf(response: IncomingMessage): Promise<string> {
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString('utf8');
+}
+
+async function parseBounded(
+  { method, path }: HttpRequest,
+  response: IncomingMessage,
+  parser: BoundedJson,
+): Promise<unknown> {
+  for await (const chunk of response as AsyncIterable<Buffer>) parser.addChunk(chunk);
+  const body = parser.finishText();
+  if (body !== undefined && !(body instanceof OversizedObject)) return body;
+  const problem = body === undefined ? 'empty' : 'too large';
+  const failure = { effect: 'unknown', status: response.statusCode, reason: 'Broken' } as const;
+  throw new KubernetesError(`${method} ${path}: the answer is ${problem}`, failure);
 }
 
 function parseAnswer(request: HttpRequest, response: IncomingMessage, text: string): unknown {

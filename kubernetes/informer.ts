@@ -14,11 +14,13 @@
  * - The age is the time since the last data from the server: an answer, an event or a bookmark.
  */
 import type { IncomingMessage } from 'node:http';
+import type { ObjectBound } from './bounded-json.ts';
 import { Backoff } from './exponential-backoff.ts';
-import { BadLineError, jsonLines } from './json-lines.ts';
+import { BadLineError, boundedEvents, jsonLines } from './json-lines.ts';
 import type { KubernetesClient, Selection } from './kubernetes-client.ts';
 import { isExpired, KubernetesError } from './kubernetes-error.ts';
 import {
+  boundedListTimeoutMs,
   retryFirstMsDefault,
   retryLastMsDefault,
   watchDurationSecondsMax,
@@ -36,6 +38,8 @@ export interface InformerOptions<T> {
   readonly client: KubernetesClient;
   readonly resource: Resource;
   readonly selection?: Selection;
+  /** Each larger object is kept and reported as an `OversizedObject`. The default is no bound. */
+  readonly objectBound?: ObjectBound | undefined;
   /**
    * Called for each change. It must not throw: an exception ends the process, because it is a bug.
    */
@@ -129,9 +133,12 @@ export class Informer<T extends KubernetesObject> implements AsyncDisposable {
   }
 
   async #listObjects(): Promise<void> {
-    const { client, resource, selection = {} } = this.#options;
+    const { client, resource, selection = {}, objectBound } = this.#options;
     const { signal } = this.#stop;
-    const { items, resourceVersion } = await client.list<T>(resource, selection, { signal });
+    const options = objectBound
+      ? { signal, objectBound, timeoutMs: boundedListTimeoutMs }
+      : { signal };
+    const { items, resourceVersion } = await client.list<T>(resource, selection, options);
     if (signal.aborted) return;
     this.#recordData();
     const keys = new Set(items.map(keyOf));
@@ -148,7 +155,7 @@ export class Informer<T extends KubernetesObject> implements AsyncDisposable {
    * too long.
    */
   async #readWatch(): Promise<void> {
-    const { client, resource, selection = {}, random = Math.random } = this.#options;
+    const { client, resource, selection = {}, random = Math.random, objectBound } = this.#options;
     const { signal } = this.#stop;
     const range = watchDurationSecondsMax - watchDurationSecondsMin;
     const stream = await client.openWatch(resource, selection, {
@@ -160,7 +167,9 @@ export class Informer<T extends KubernetesObject> implements AsyncDisposable {
     const destroy = () => stream.destroy();
     signal.addEventListener('abort', destroy);
     try {
-      for await (const line of jsonLines(this.#chunksWithDeadline(stream))) {
+      const chunks = this.#chunksWithDeadline(stream);
+      const lines = objectBound ? boundedEvents(chunks, objectBound) : jsonLines(chunks);
+      for await (const line of lines) {
         if (signal.aborted) return;
         this.#handleEvent(line as WatchLine);
       }

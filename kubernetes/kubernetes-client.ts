@@ -8,6 +8,7 @@
  */
 import type { Connection } from './api-server-connection.ts';
 import { type HttpRequest, openStream, sendRequest } from './api-server-request.ts';
+import { BoundedJson, type ObjectBound } from './bounded-json.ts';
 import { isNotFound, KubernetesError } from './kubernetes-error.ts';
 import { requestTimeoutMs } from './limits.ts';
 import { type KubernetesObject, type ObjectReference, pathOf, type Resource } from './resources.ts';
@@ -31,6 +32,8 @@ export interface ClientOptions {
    * it.
    */
   readonly onRequest?: (request: RequestDone) => void;
+  /** A request fails if its answer is larger, counted as in `ObjectBound`. */
+  readonly answerBytesMax?: { readonly list: number; readonly object: number };
 }
 
 export interface Deadline {
@@ -49,6 +52,11 @@ export interface Selection {
 export interface ObjectList<T> {
   readonly items: readonly T[];
   readonly resourceVersion: string;
+}
+
+export interface ListOptions extends Deadline {
+  /** Replaces `answerBytesMax`: each larger item becomes an `OversizedObject`. */
+  readonly objectBound?: ObjectBound;
 }
 
 export interface DeleteOptions extends Deadline {
@@ -79,8 +87,11 @@ export class KubernetesClient {
   readonly connection: Connection;
   readonly scheduler: Scheduler;
   readonly #onRequest: (request: RequestDone) => void;
+  readonly #answerBytesMax: ClientOptions['answerBytesMax'];
 
-  constructor({ connection, scheduler = realScheduler, onRequest = () => {} }: ClientOptions) {
+  constructor(options: ClientOptions) {
+    const { connection, scheduler = realScheduler, onRequest = () => {} } = options;
+    this.#answerBytesMax = options.answerBytesMax;
     this.connection = connection;
     this.scheduler = scheduler;
     this.#onRequest = onRequest;
@@ -105,11 +116,12 @@ export class KubernetesClient {
   async list<T extends KubernetesObject>(
     resource: Resource,
     { namespace, labelSelector, fieldSelector }: Selection = {},
-    deadline: Deadline = {},
+    { objectBound, ...deadline }: ListOptions = {},
   ): Promise<ObjectList<T>> {
     const query = queryOf({ labelSelector, fieldSelector });
     const path = pathOf(resource, { namespace }) + query;
-    const body = await this.#sendRequest('list', { method: 'GET', path }, deadline);
+    const parser = objectBound && new BoundedJson('list', objectBound);
+    const body = await this.#sendRequest('list', { method: 'GET', path, parser }, deadline);
     const { items, metadata } = body as {
       readonly items?: readonly T[] | null;
       readonly metadata?: { readonly resourceVersion?: string };
@@ -219,7 +231,10 @@ export class KubernetesClient {
     request: Omit<HttpRequest, 'timeoutMs' | 'signal'>,
     { signal, timeoutMs = requestTimeoutMs }: Deadline,
   ): Promise<unknown> {
-    const full = { ...request, signal, timeoutMs };
+    const bytesMax = this.#answerBytesMax?.[verb === 'list' ? 'list' : 'object'];
+    let { parser } = request;
+    if (bytesMax !== undefined) parser ??= new BoundedJson('whole', { bytesMax });
+    const full = { ...request, parser, signal, timeoutMs };
     return (await this.#measure(verb, () => sendRequest(this.connection, this.scheduler, full)))
       .body;
   }

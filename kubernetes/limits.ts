@@ -14,6 +14,15 @@ export const responseBytesMax = 64 * 1024 * 1024;
  */
 export const watchLineBytesMax = 4 * 1024 * 1024;
 
+/** Added to the size of a bounded object for each field and element, which all need memory. */
+export const jsonEntryBytes = 16;
+
+/** Bytes of a key that `BoundedJson` compares. The keys that it looks for are shorter. */
+export const jsonKeyBytesMax = 32;
+
+/** Time for a list that can contain oversized objects. The API server has the same limit. */
+export const boundedListTimeoutMs = 60_000;
+
 /**
  * Time without data after which a watch counts as broken. The API server sends a bookmark about
  * every minute. A time shorter than two minutes would close healthy watches of resources that

@@ -2,15 +2,50 @@ import { EventEmitter, once } from 'node:events';
 import { kubeconfigTextConnection } from '@r-db/kubernetes/kubeconfig.ts';
 import { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { CachedView } from './cached-view.ts';
+import { FiguresCollector } from './figures-collector.ts';
+import { ObjectTooLargeError } from './object-api.ts';
 import { labelCluster, ownedLabels } from './object-names.ts';
 import { World } from './testing/world.ts';
 
 const { Pod } = resourceTypes;
 
 describe('the caches of the operator', () => {
+  for (const resource of [Pod, resourceTypes.ConfigMap, resourceTypes.RDbBackup]) {
+    it(`refuse to return a huge ${resource.kind} of a watch, until it is deleted`, async () => {
+      await using world = await World.start();
+      world.create();
+      const connection = kubeconfigTextConnection(world.api.kubeconfig());
+      using _closing = { [Symbol.dispose]: () => connection.close() };
+      const events = new EventEmitter();
+      const onChange = () => events.emit('change');
+      await using view = new CachedView({
+        ...{ client: new KubernetesClient({ connection }), namespaces: [], onChange },
+        onPod: () => {},
+        onError: (_, error) => events.emit('error', error),
+      });
+      await view.ready();
+      const huge = world.api.objects.create(resource, 'default', {
+        spec: { padding: 'x'.repeat(5_000_000), cluster: 'demo' },
+        metadata: { name: 'demo', labels: ownedLabels('demo', 'node') },
+      });
+      await once(events, 'change');
+      const key = { namespace: 'default', name: 'demo' };
+      for (const read of ['get', 'listOfCluster'] as const) {
+        const error = await view[read](resource, key).catch((thrown: unknown) => thrown);
+        expect(error).to.be.instanceOf(ObjectTooLargeError);
+      }
+      const options = { tools: world.tools, view, scheduler: realScheduler, onChange };
+      await new FiguresCollector({ ...options, clusters: () => [key] }).collect();
+      world.api.objects.delete(resource, huge, {});
+      await once(events, 'change');
+      expect(await view.listOfCluster(resource, key)).to.deep.equal([]);
+    });
+  }
+
   for (const cluster of [undefined, 'other']) {
     it(`drop an object from its cluster if its label becomes ${cluster}`, async () => {
       await using world = await World.start();

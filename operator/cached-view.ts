@@ -2,6 +2,7 @@
  * Caches of all objects that the operator reads. Watches keep them current. Each relevant change
  * triggers a reconcile of its cluster; others, such as a renewed node Lease, don't.
  */
+import { type ObjectBound, OversizedObject } from '@r-db/kubernetes/bounded-json.ts';
 import { Informer, type InformerEvent } from '@r-db/kubernetes/informer.ts';
 import type { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { KubernetesError } from '@r-db/kubernetes/kubernetes-error.ts';
@@ -10,7 +11,8 @@ import { labelNames, managedBy } from '@r-db/proto/leases.ts';
 import { canonicalJson, type Json } from './canonical-json.ts';
 import { type Host, isSameHost, parseHost } from './hosts.ts';
 import { type KubernetesObject, keyText, type ObjectKey, type Pod } from './kubernetes-objects.ts';
-import type { View } from './object-api.ts';
+import { limits } from './limits.ts';
+import { ObjectTooLargeError, type View } from './object-api.ts';
 import { clusterNameOf } from './object-names.ts';
 
 const ownedResources: readonly Resource[] = [
@@ -32,6 +34,15 @@ const ownedResources: readonly Resource[] = [
 const optionalResources: readonly Resource[] = [resourceTypes.RDbBackup, resourceTypes.RDbImport];
 /** Objects that users create. */
 const customResources: readonly Resource[] = [resourceTypes.RDbCluster, ...optionalResources];
+
+/** Keeps the fields that `clusterNameOf` reads, so that an object affects only its own cluster. */
+const objectBound: ObjectBound = {
+  bytesMax: limits.cachedObjectBytesMax,
+  keptFields: [
+    ['metadata', 'labels', labelNames.cluster],
+    ['spec', 'cluster'],
+  ],
+};
 
 export interface CachedViewOptions {
   readonly client: KubernetesClient;
@@ -102,6 +113,7 @@ export class CachedView implements View, AsyncDisposable {
     return Math.max(...informers.map((informer) => informer.ageMs()));
   }
 
+  /** Some can be an `OversizedObject`. */
   clusters(): readonly KubernetesObject[] {
     return (this.#informers.get(resourceTypes.RDbCluster) ?? []).flatMap((one) => one.list());
   }
@@ -110,13 +122,14 @@ export class CachedView implements View, AsyncDisposable {
     const scope = resource.namespaced ? namespace : undefined;
     for (const informer of this.#informers.get(resource) ?? []) {
       const object = informer.get(scope, name);
-      if (object !== undefined) return object;
+      if (object !== undefined) return requireContent(resource, object);
     }
     return undefined;
   }
 
   async listOfCluster(resource: Resource, cluster: ObjectKey) {
-    return [...(this.#index.get(indexKey(resource, keyText(cluster)))?.values() ?? [])];
+    const objects = this.#index.get(indexKey(resource, keyText(cluster)))?.values() ?? [];
+    return [...objects].map((object) => requireContent(resource, object));
   }
 
   /** Empty if the operator may not read Kubernetes nodes. */
@@ -139,6 +152,8 @@ export class CachedView implements View, AsyncDisposable {
           client,
           resource,
           selection: { namespace, labelSelector },
+          // Tenants can't write Kubernetes nodes, and all clusters need them.
+          objectBound: resource.namespaced ? objectBound : undefined,
           onEvent: (event) => this.#handleEvent(resource, event),
           onError: (error) => this.#handleError(resource, error),
         }),
@@ -168,7 +183,9 @@ export class CachedView implements View, AsyncDisposable {
       this.#handleHostEvent(event);
       return;
     }
-    if (resource === resourceTypes.Pod) onPod(object as Pod);
+    if (resource === resourceTypes.Pod && !(object instanceof OversizedObject)) {
+      onPod(object as Pod);
+    }
     const key = clusterKey(resource, object);
     const formerKey =
       event.kind === 'put' && event.before ? clusterKey(resource, event.before) : undefined;
@@ -213,6 +230,14 @@ export class CachedView implements View, AsyncDisposable {
       }
     }
   }
+}
+
+/** If an object seemed missing or empty, the operator would recreate it, or give up its data. */
+function requireContent(resource: Resource, object: KubernetesObject): KubernetesObject {
+  if (object instanceof OversizedObject) {
+    throw new ObjectTooLargeError(resource, object.metadata.name);
+  }
+  return object;
 }
 
 function clusterKey({ kind }: Resource, object: KubernetesObject): string | undefined {

@@ -74,3 +74,12 @@ describe('quantities', () => {
     expect(unitsRoundedUp('1Ei')).to.equal(1024 ** 6);
   });
 });
+
+describe('remembered hashes', () => {
+  it('are dropped after a few large objects', () => {
+    const first = hashedJson('first');
+    expect(hashedJson('first')).to.equal(first);
+    for (let index = 0; index < 10; index++) hashedJson(String(index).repeat(200_000));
+    expect(hashedJson('first')).not.to.equal(first);
+  });
+});

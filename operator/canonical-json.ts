@@ -31,6 +31,7 @@ export interface HashedJson {
 
 /** By text. Most reconciles build the same objects again. */
 const hashed = new Map<string, HashedJson>();
+let hashedCharacters = 0;
 
 /** Returns what the API server would get, without undefined fields. The result must not change. */
 export function hashedJson(value: unknown): HashedJson {
@@ -39,7 +40,11 @@ export function hashedJson(value: unknown): HashedJson {
   if (known !== undefined) return known;
   const parsed = JSON.parse(text) as Json;
   const hash = createHash('sha256').update(canonicalJson(parsed)).digest('hex').slice(0, 12);
-  if (hashed.size >= limits.hashedObjectsMax) hashed.clear();
+  hashedCharacters += text.length;
+  if (hashed.size >= limits.hashedObjectsMax || hashedCharacters > limits.hashedCharactersMax) {
+    hashed.clear();
+    hashedCharacters = text.length;
+  }
   const result = { value: parsed, hash };
   hashed.set(text, result);
   return result;

@@ -68,6 +68,8 @@ export const events = {
   PodsNotCreated: 'Kubernetes refuses to create pods.',
   HostsLost: 'Hosts do not answer, and their pods wait for a person.',
   ForeignObject: 'An object with a name that the cluster needs has another owner.',
+  ObjectTooLarge:
+    'An object is too large for the operator, which stops its work on the cluster. The message names it.',
   Forbidden: 'The API server refuses a request, because the operator lacks a permission.',
   Rejected: 'The API server refuses an object as invalid.',
 } as const;

@@ -8,7 +8,7 @@ import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { NodeFigures } from '@r-db/proto/node-figures.ts';
 import { keyText, type ObjectKey, type Pod } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
-import { eachBounded, type View } from './object-api.ts';
+import { eachBounded, ObjectTooLargeError, type View } from './object-api.ts';
 import { observeCluster } from './observe-cluster.ts';
 import { roundFigure, sumShards } from './plan/build-status.ts';
 import { memoryLevel, memoryText } from './plan/judge-memory.ts';
@@ -70,7 +70,11 @@ export class FiguresCollector {
     const names = new Set(keys.map(keyText));
     for (const name of this.#figures.keys()) if (!names.has(name)) this.#figures.delete(name);
     await eachBounded(keys, limits.workers, async (key) => {
-      const figures = await this.#collectOne(key);
+      const figures = await this.#collectOne(key).catch((error: unknown) => {
+        // The reconcile reports this error.
+        if (error instanceof ObjectTooLargeError) return undefined;
+        throw error;
+      });
       if (figures === undefined) return;
       const before = this.#figures.get(keyText(key));
       this.#figures.set(keyText(key), figures);

@@ -216,8 +216,17 @@ export const limits = {
   /** Messages of an API server can be long, and metav1.Condition allows 32768 characters. */
   messageCharactersMax: 1024,
 
+  /**
+   * Size of a cached object, counted as in `ObjectBound`. The Role of a cluster with the most nodes and
+   * shards has two thirds of this.
+   */
+  cachedObjectBytesMax: 256 * 1024,
+  /** Size of other answers. The longest list has 1,024 Leases, and a full Secret has 1.4 MB. */
+  answerBytesMax: { list: 6 * 1024 ** 2, object: 1.5 * 1024 ** 2 },
   /** Remembered objects with their hashes, for all clusters together. Most have a few kilobytes. */
   hashedObjectsMax: 2_000,
+  /** Their texts together. Each change of a large spec adds some. */
+  hashedCharactersMax: 1024 ** 2,
   /** Entries of each map in `ObservationHistory`, for all clusters together. */
   rememberedMax: 20_000,
   /** Names of sent Events, so that a reconcile does not send them again. */

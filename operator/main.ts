@@ -47,7 +47,8 @@ async function runOperator(configuration: Configuration): Promise<void> {
     ...configuration,
     log,
     scheduler: realScheduler,
-    client: (onRequest) => new KubernetesClient({ connection, onRequest }),
+    client: (onRequest) =>
+      new KubernetesClient({ connection, onRequest, answerBytesMax: limits.answerBytesMax }),
     nowMs: () => Date.now(),
     random: Math.random,
     randomHex: (bytes) => randomBytes(bytes).toString('hex'),

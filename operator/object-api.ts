@@ -4,6 +4,7 @@
  */
 import type { Resource } from '@r-db/kubernetes/resources.ts';
 import type { KubernetesObject, ObjectKey } from './kubernetes-objects.ts';
+import { limits } from './limits.ts';
 
 /**
  * | code | meaning | what the operator does |
@@ -35,6 +36,16 @@ export class ApiError extends Error {
   }
 }
 
+/** A cache lacks the content of an object. The reconcile ends as if the API server didn't answer. */
+export class ObjectTooLargeError extends ApiError {
+  constructor({ kind }: Resource, name: string) {
+    super(
+      'Unavailable',
+      `${kind} ${name} is too large, so the operator can't manage its cluster: reduce it to less than ${limits.cachedObjectBytesMax / 1024} KiB (docs/security.md)`,
+    );
+  }
+}
+
 export interface Preconditions {
   readonly uid: string;
   readonly resourceVersion: string;
@@ -59,7 +70,10 @@ export interface ObjectApi {
   delete(resource: Resource, key: ObjectKey, deletion: Deletion): Promise<void>;
 }
 
-/** Read access to objects: caches in the operator, the API server itself in tests. */
+/**
+ * Read access to objects: caches in the operator, the API server itself in tests. Both methods can
+ * throw ObjectTooLargeError.
+ */
 export interface View {
   get(resource: Resource, key: ObjectKey): Promise<KubernetesObject | undefined>;
   /** Lists the objects with the label `rdb.dev/cluster` of this cluster, in its namespace. */

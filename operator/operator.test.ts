@@ -101,6 +101,37 @@ describe('the operator as a process', () => {
     });
   }
 
+  for (const [resource, name] of [
+    [resourceTypes.RDbCluster, 'demo'],
+    [resourceTypes.StatefulSet, 'demo'],
+    [resourceTypes.Pod, 'demo-0'],
+    [resourceTypes.Lease, 'demo-shard-0'],
+  ] as const) {
+    it(`leaves only its own cluster alone while a ${resource.kind} is too large`, async () => {
+      const pad = (padding?: string) => world.edit(resource, name, (one) => ({ ...one, padding }));
+      world.create();
+      await world.settle();
+      pad('x'.repeat(300_000));
+      world.editSpec({ logLevel: 'debug' });
+      const before = world.api.writes.length;
+      start('a');
+      world.create({}, 'other');
+      while (world.get(resourceTypes.RDbCluster, 'other').status === undefined) {
+        await once(changes, 'change');
+      }
+      const writes = world.api.writes
+        .slice(before)
+        .filter((write) => JSON.stringify([write.name, write.body]).includes('demo'));
+      expect(writes.map(({ body }) => body['reason'])).to.deep.equal(['ObjectTooLarge']);
+      expect(writes[0]?.body['note']).to.include(`${resource.kind} ${name} is too large`);
+      pad();
+      const { metadata } = world.cluster;
+      while (world.cluster.status?.observedGeneration !== metadata.generation) {
+        await once(changes, 'change');
+      }
+    });
+  }
+
   it('names the list that it waits for', async () => {
     world.api.setFault(({ resource }) =>
       resource.kind === 'RDbCluster' ? { code: 404 } : undefined,

@@ -1,7 +1,8 @@
 /** The operator without its process: caches, leader election, and the controller. */
+import { OversizedObject } from '@r-db/kubernetes/bounded-json.ts';
 import type { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { isNotFound } from '@r-db/kubernetes/kubernetes-error.ts';
-import type { Resource } from '@r-db/kubernetes/resources.ts';
+import { apiVersionOf, type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import { KubernetesLeases } from '@r-db/leases/kubernetes-leases.ts';
 import { CachedView } from './cached-view.ts';
@@ -11,10 +12,11 @@ import { EventRecorder } from './event-recorder.ts';
 import { listWarnings } from './event-warnings.ts';
 import { FiguresCollector } from './figures-collector.ts';
 import { fetchImportProgress } from './jobs/fetch-progress.ts';
-import { keyOf } from './kubernetes-objects.ts';
+import { keyOf, keyText } from './kubernetes-objects.ts';
 import { Election } from './leader-election.ts';
 import { limits } from './limits.ts';
 import { fetchFigures, fetchReplicas } from './node-client.ts';
+import { ObjectTooLargeError } from './object-api.ts';
 import { createObjectApi } from './object-client.ts';
 import { ObservationHistory } from './observation-history.ts';
 import { type ClusterFigures, OperatorMetrics } from './operator-metrics.ts';
@@ -192,6 +194,7 @@ export class Operator implements AsyncDisposable {
       const fields = { namespace, cluster, retryInMs, error: failureText(result) };
       if (isTransient(error)) log.debug(fields, 'reconcile again');
       else log.warn(fields, 'reconcile failed');
+      if (error instanceof ObjectTooLargeError) void this.#reportTooLarge(key, error);
       if (!(error instanceof Error && error.name === 'ApiError')) {
         log.error({ namespace, cluster, stack: (error as Error)?.stack }, 'unexpected error');
       }
@@ -205,6 +208,20 @@ export class Operator implements AsyncDisposable {
     }
   }
 
+  /** Sends an Event, because the operator can't build a status without the object. */
+  async #reportTooLarge(key: string, { message }: Error): Promise<void> {
+    const object = this.#view.clusters().find((cluster) => keyText(keyOf(cluster)) === key);
+    if (object === undefined) return;
+    const { RDbCluster } = resourceTypes;
+    const { metadata } = asCluster(object);
+    // Kubernetes deletes old Events, so this one is repeated.
+    const occasion = `${message} ${Math.floor(this.#options.nowMs() / limits.eventAgeMaxMs)}`;
+    await this.#tools.events.record(
+      { apiVersion: apiVersionOf(RDbCluster), kind: RDbCluster.kind, metadata },
+      { reason: 'ObjectTooLarge', type: 'Warning', message, occasion },
+    );
+  }
+
   async #updateMetrics(
     key: { readonly namespace: string; readonly name: string },
     outcome: Pick<ClusterFigures, 'status' | 'backups'>,
@@ -213,7 +230,7 @@ export class Operator implements AsyncDisposable {
       const { namespace, name } = keyOf(cluster);
       return namespace === key.namespace && name === key.name;
     });
-    if (object === undefined) return;
+    if (object === undefined || object instanceof OversizedObject) return;
     const uid = asCluster(object).metadata.uid;
     const wanted = wantedNodes(asCluster(object));
     const losses = this.#tools.history.countLosses(uid);
