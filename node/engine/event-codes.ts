@@ -5,7 +5,7 @@
  * follow those of the commands, with a distance.
  */
 export const changeKinds = [
-  /** The search for expired keys and fields. */
+  /** The search for expired keys and fields, or a write that only removes such fields. */
   'SWEEP',
   'EVICTION',
   /** SMOVE adds a member to the second set, before it removes it from the first one. */
@@ -28,6 +28,8 @@ export const changeKinds = [
   'PERSISTED_DECIMAL',
   /** HSETEX with a new expiry. */
   'EXPIRING_FIELDS',
+  /** A page loses its expired fields. The next change of a key belongs to their hash. */
+  'EXPIRED_FIELDS',
 ] as const;
 export type ChangeKind = (typeof changeKinds)[number];
 export const firstChangeKind = 1000;

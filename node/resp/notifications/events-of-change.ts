@@ -54,7 +54,8 @@ const silent = new Set(['XACK', 'XREADGROUP', 'XCLAIM', 'XAUTOCLAIM']);
 const generic = (name: string): KeyEvent => ({ type: 'g', name });
 
 const eventsOfKind: Readonly<Record<ChangeKind, readonly KeyEvent[]>> = {
-  SWEEP: [{ type: 'h', name: 'hexpired' }],
+  SWEEP: nothing,
+  EXPIRED_FIELDS: [{ type: 'h', name: 'hexpired' }],
   EVICTION: [{ type: 'e', name: 'evicted' }],
   MOVED_MEMBER: [{ type: 's', name: 'sadd' }],
   ROTATION_LEFT: [

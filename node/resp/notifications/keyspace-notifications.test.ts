@@ -53,6 +53,35 @@ describe('keyspace notifications', () => {
       }
     }));
 
+  it('report hexpired if a write finds an expired field', () =>
+    withClient(async (client, served) => {
+      const send = (line: string) => runCommand(client, ...line.split(' '));
+      await using listener = await listen(client, served.port, 'Egh');
+      for (const [write, events] of [
+        ['HSET h old 2', 'hexpired hset'],
+        ['HSET h old 2 new 2', 'hexpired hset'],
+        ['HSETNX h kept 2', 'hexpired'],
+        ['HINCRBY h old 2', 'hexpired hincrby'],
+        ['HSETEX h EX 100 FIELDS 1 old 2', 'hexpired hset hexpire'],
+        ['HDEL h old', 'hexpired'],
+        ['HDEL h old absent', 'hexpired'],
+        ['HDEL h old kept', 'hexpired hdel'],
+        ['HEXPIRE h 100 FIELDS 1 old', 'hexpired'],
+        ['HEXPIRE h 100 FIELDS 2 kept old', 'hexpired hexpire'],
+        [undefined, 'hexpired'],
+      ]) {
+        await send('HSET h old 1 kept 1');
+        await send('HPEXPIRE h 1 FIELDS 1 old');
+        while ((await send('HGET h old')) !== null);
+        if (write === undefined) while (sweep(served) === 0);
+        else await send(write);
+        await send('DEL h');
+        for (const event of `hset hexpire ${events} del`.split(' ')) {
+          expect(await readEvent(listener), write).to.equal(`${event} h`);
+        }
+      }
+    }));
+
   it('report the increment of INCREX, and what it does to the expiry', () =>
     withClient(async (client, served) => {
       await using listener = await listen(client, served.port, 'Eg$');

@@ -7,12 +7,12 @@ import { Thread } from '../arena-layout';
 import { failOutOfMemory, PROCEED } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
 import { copyBytes } from '../memory/bytes';
-import { dropBlob, expiryOrNone } from '../twin/record';
+import { dropBlob } from '../twin/record';
 import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { findElements } from './change-elements';
-import { buildPage, failLongCollection, storeHead, storePage, Target } from './collection-access';
-import { hasGone, plainValue, removeGone, writeFieldExpiry } from './field-expiry';
+import { buildPage, failLongCollection, storePage, Target } from './collection-access';
+import { hasGone, plainValue, removeGone, storeChangedHead, writeFieldExpiry } from './field-expiry';
 import { fieldOptionsOf, keepsExpiry } from './field-options';
 import { selectPage, storeGained } from './hash-pages';
 import { appendToList, entryAt, ItemEntry, ItemTable } from './item-table';
@@ -82,7 +82,7 @@ function changeEntries(thread: Thread, target: Target, table: ItemTable, removes
     first = end;
   }
   dropBlob(thread, list);
-  if (done && shard.logEntries != entries) done = storeHead(thread, target, expiryOrNone(target.record));
+  if (done && shard.logEntries != entries) done = storeChangedHead(thread, target, removes && thread.length == 0);
   if (!done) rollbackEntries(thread, shard, entries);
   return done;
 }

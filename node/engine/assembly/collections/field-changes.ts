@@ -3,14 +3,13 @@
  *
  *   const entries = shard.logEntries;
  *   changeFieldExpiry(...) for each field
- *   endFieldChanges(thread, target, entries)
+ *   endFieldChanges(thread, target, entries, isChanged)
  */
 import { Thread } from '../arena-layout';
-import { expiryOrNone } from '../twin/record';
 import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
-import { reopenTarget, replaceRange, storeHead, storePage, Target } from './collection-access';
-import { expiryOfValue, hasGone, isGone, plainValue, removeGone, writeFieldExpiry } from './field-expiry';
+import { reopenTarget, replaceRange, storePage, Target } from './collection-access';
+import { expiryOfValue, hasGone, isGone, plainValue, removeGone, storeChangedHead, writeFieldExpiry } from './field-expiry';
 import {
   FieldOptions,
   IF_ANY,
@@ -28,8 +27,8 @@ import { collectionAt, storedPageExpiry } from './page-records';
 export const NO_FIELD: i32 = -2;
 const NO_EXPIRY: i32 = -1;
 const NOT_MET: i32 = 0;
-const CHANGED: i32 = 1;
-const DELETED: i32 = 2;
+export const CHANGED: i32 = 1;
+export const DELETED: i32 = 2;
 /** There is no memory. */
 export const FAILED: i32 = -3;
 
@@ -98,10 +97,10 @@ export function changeFieldExpiry(thread: Thread, target: Target, options: Field
 }
 
 /** Stores the head of a large hash if the log of its shard had `entries` entries before the changes. */
-export function endFieldChanges(thread: Thread, target: Target, entries: u32): bool {
+export function endFieldChanges(thread: Thread, target: Target, entries: u32, isChanged: bool): bool {
   const shard = changetype<Shard>(<usize>target.shard);
   if (target.collection == 0 || shard.logEntries == entries) return true;
-  return storeHead(thread, target, expiryOrNone(target.record));
+  return storeChangedHead(thread, target, !isChanged);
 }
 
 /** Undoes the changes of a command that fails. */

@@ -6,6 +6,7 @@
  * is the earliest one of its fields. So the sweep finds expired fields like expired keys, and removes them
  * (expire-pages.ts). Until then, readers skip them, and writes remove those in the pages that they change.
  */
+import { CHANGE_EXPIRED_FIELDS, CHANGE_SWEEP } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { expiryOrNone } from '../twin/record';
@@ -141,10 +142,23 @@ export function removeGone(thread: Thread, target: Target): bool {
   const to = buildPage(thread, target, liveBytes(thread, target));
   if (to == 0) return false;
   copyLive(thread, target, to);
-  if (!storeGained(target, -<i32>gone)) return false;
+  const kind = thread.changeKind;
+  thread.changeKind = CHANGE_EXPIRED_FIELDS;
+  const isStored = storeGained(target, -<i32>gone);
+  thread.changeKind = kind;
+  if (!isStored) return false;
   thread.expiredFields += gone;
   selectPage(target, target.number);
   return true;
+}
+
+/** Stores the head after changes of pages. `onlyExpired`: only `removeGone` has made them, so the command has no event. */
+export function storeChangedHead(thread: Thread, target: Target, onlyExpired: bool): bool {
+  const kind = thread.changeKind;
+  if (onlyExpired) thread.changeKind = CHANGE_SWEEP;
+  const isStored = storeHead(thread, target, expiryOrNone(target.record));
+  thread.changeKind = kind;
+  return isStored;
 }
 
 /**
@@ -164,7 +178,7 @@ function clearPageOf(thread: Thread, target: Target, field: usize): bool {
   if (!hasGone(thread, target)) return true;
   const shard = changetype<Shard>(target.shard);
   const entries = shard.logEntries;
-  if (removeGone(thread, target) && storeHead(thread, target, expiryOrNone(target.record))) {
+  if (removeGone(thread, target) && storeChangedHead(thread, target, true)) {
     reopenTarget(thread, target);
     return true;
   }

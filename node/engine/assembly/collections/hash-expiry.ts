@@ -11,7 +11,9 @@ import { findEntries, putEntries, removeEntries } from './change-pages';
 import { beginCollectionRead, beginCollectionWrite, endCollectionRead, Target, targetOf } from './collection-access';
 import { beginReply, dropReply, endReply, replyArrayHeader } from './collection-reply';
 import {
+  CHANGED,
   changeFieldExpiry,
+  DELETED,
   endFieldChanges,
   FAILED,
   NO_FIELD,
@@ -70,6 +72,7 @@ function changeFields(thread: Thread, options: FieldOptions, start: usize, repli
   const shard = changetype<Shard>(target.shard);
   const entries = shard.logEntries;
   let done: i32 = 0;
+  let isChanged = false;
   const end = options.first + options.count;
   let touched: u32 = 0;
   if (options.expiry == REMOVES_EXPIRY) thread.changeKind = CMD_HPERSIST;
@@ -77,9 +80,10 @@ function changeFields(thread: Thread, options: FieldOptions, start: usize, repli
   for (let index = options.first; index < end && done != FAILED; index++) {
     if (index >= touched) touched = touchArguments(thread, target, index, end);
     done = changeFieldExpiry(thread, target, options, index);
+    if (done == CHANGED || done == DELETED) isChanged = true;
     if (replies) replyInteger(thread, done);
   }
-  const isStored = done != FAILED && endFieldChanges(thread, target, entries);
+  const isStored = done != FAILED && endFieldChanges(thread, target, entries, isChanged);
   thread.changeKind = 0;
   if (isStored) keepLastEvent(shard, entries);
   else undoFieldChanges(thread, target, entries);

@@ -7,6 +7,7 @@
  */
 import {
   CHANGE_EVICTION,
+  CHANGE_EXPIRED_FIELDS,
   CMD_APPEND,
   CMD_DEL,
   CMD_GETEX,
@@ -79,6 +80,8 @@ export function keepLastEvent(shard: Shard, first: u32): void {
 /** Passes the events of a log that has just become visible to JavaScript. The caller holds the mutex. */
 export function reportEvents(thread: Thread, shard: Shard): void {
   const onlyLosses = atomic.load<u32>(SHARED_EVENT_MODE) == EVENTS_LOSSES;
+  const expiredFields = <u32>CHANGE_EXPIRED_FIELDS + 1;
+  let hasLostFields = false;
   for (let index: u32 = 0; index < shard.logEntries; index++) {
     const entry = entryAt(shard, index);
     let event = <u32>load<u16>(entry, ENTRY_EVENT);
@@ -89,7 +92,10 @@ export function reportEvents(thread: Thread, shard: Shard): void {
     const after = recordAfter(entry);
     const before = recordBefore(entry);
     const record = after != 0 ? after : before;
+    if (command == expiredFields && !onlyLosses) hasLostFields = true;
     if (isInternalRecord(record)) continue;
+    if (hasLostFields) keepEvent(expiredFields, <f64>keyOf(record), keyLength(record));
+    hasLostFields = false;
     if (before == 0) event |= EVENT_IS_NEW;
     else if (expires(before)) event |= EVENT_HAD_EXPIRY;
     if (after == 0) event |= EVENT_IS_REMOVAL;
