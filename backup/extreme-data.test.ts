@@ -4,6 +4,7 @@ import { type Client, connect } from '@r-db/client/rdb-client.ts';
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
+import { streamPayload } from '@r-db/node/engine/testing/dump-payload.ts';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { after, before, beforeEach, describe, it } from 'mocha';
@@ -112,5 +113,21 @@ describe('extreme data', function () {
     }
     expect((await redis.dumpBuffer('list')).length).to.be.above(16.5 * 2 ** 20);
     await expectSameReplies('LLEN list', 'LINDEX list -1');
+  });
+
+  it('keeps a long stream whose counters contradict its entries', async () => {
+    const payload = streamPayload([], { added: -2, deletedMs: 99 });
+    await redis.restore('stream', 0, payload);
+    await addLongStream();
+    await expectSameReplies('XLEN stream');
+  });
+
+  it('keeps a stream with full groups, although its copy has more segments', async () => {
+    await run(...Array.from({ length: 200 }, () => `XADD stream * f ${'x'.repeat(3_000)}`));
+    await run('XTRIM stream MAXLEN 130', 'XGROUP CREATE stream group 0');
+    for (let bytes = 2 ** 19; bytes >= 1; bytes /= 2) {
+      await run(`XGROUP CREATECONSUMER stream group ${'c'.repeat(bytes)}`).catch(() => {});
+    }
+    await expectSameReplies('XLEN stream', 'XINFO GROUPS stream');
   });
 });

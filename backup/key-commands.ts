@@ -78,7 +78,11 @@ function* scanElements(shard: LoadedShard, command: string, key: Uint8Array): Ge
   do {
     const [next, elements] = askList(shard, [command, key, cursor, 'COUNT', elementsAtOnce]);
     cursor = next as Buffer;
-    if ((elements as Buffer[]).length > 0) yield elements as Buffer[];
+    // A reply has whole pages, and one page can have more elements than a command.
+    const all = elements as Buffer[];
+    for (let at = 0; at < all.length; at += 2 * elementsAtOnce) {
+      yield all.slice(at, at + 2 * elementsAtOnce);
+    }
   } while (cursor.toString() !== '0');
 }
 

@@ -29,8 +29,6 @@ export const incompleteMs = 86_400_000;
 
 /** The longest payload that `RESTORE` accepts by default. `DUMP` can exceed it, because integers become texts. */
 export const payloadBytesMax = engineLimits.listedBytesMax + engineLimits.payloadOverheadBytes;
-/** The highest counter of a stream that commands accept. */
-export const streamCounterMax = 2n ** 63n - 1n;
 /** Elements of a long collection in one command. Each can have 1 MiB. */
 export const elementsAtOnce = 512;
 /** Entries of a stream that are read at once. Each can have 1 MiB. */

@@ -1,8 +1,13 @@
 /** The commands that create a stream again if it is too long for `DUMP`. */
+import {
+  type GroupState,
+  type PendingEntry,
+  streamStateCommands,
+} from '@r-db/client/import/stream-state.ts';
 import type { Words } from '@r-db/client/redis/command-buffer.ts';
 import { type Reply, ReplyError } from '@r-db/client/redis/reply-parser.ts';
 import { ask, askList, listIn } from './ask-shard.ts';
-import { streamCounterMax, streamEntriesAtOnce } from './limits.ts';
+import { streamEntriesAtOnce } from './limits.ts';
 import type { LoadedShard } from './loaded-shard.ts';
 
 /** No range can begin behind this ID. */
@@ -13,41 +18,39 @@ export function* streamCommands(shard: LoadedShard, key: Uint8Array): Generator<
   for (const [id, fields] of entriesOf(shard, ['XRANGE', key])) {
     yield ['XADD', key, id as Buffer, ...(fields as Buffer[])];
   }
-  for (const group of askList(shard, ['XINFO', 'GROUPS', key])) {
-    const { name, 'last-delivered-id': last, 'entries-read': read } = propertiesOf(group);
-    const count = counterOption('ENTRIESREAD', read);
-    yield ['XGROUP', 'CREATE', key, name as Buffer, last as Buffer, 'MKSTREAM', ...count];
-    yield* consumerCommands(shard, key, name as Buffer);
-  }
   const stream = propertiesOf(askList(shard, ['XINFO', 'STREAM', key]));
-  yield [
-    ...['XSETID', key, stream['last-generated-id'] as Buffer],
-    ...counterOption('ENTRIESADDED', stream['entries-added']),
-    ...['MAXDELETEDID', stream['max-deleted-entry-id'] as Buffer],
-  ];
+  yield* streamStateCommands(key, {
+    length: integerOf(stream['length']),
+    lastId: String(stream['last-generated-id']),
+    deletedId: String(stream['max-deleted-entry-id']),
+    added: integerOf(stream['entries-added']),
+    groups: askList(shard, ['XINFO', 'GROUPS', key]).map((group) => groupOf(shard, key, group)),
+  });
 }
 
-/** A counter can be unknown. After an overflow it is negative, which no command accepts. */
-function counterOption(option: string, counter: Reply | undefined): Words {
-  if (typeof counter !== 'number' && typeof counter !== 'bigint') return [];
-  return [option, counter < 0 ? streamCounterMax : counter];
+const integerOf = (reply: Reply | undefined): bigint => BigInt(reply as number | bigint);
+
+function groupOf(shard: LoadedShard, key: Uint8Array, information: Reply): GroupState {
+  const group = propertiesOf(information);
+  const name = group['name'] as Buffer;
+  const consumers = askList(shard, ['XINFO', 'CONSUMERS', key, name]);
+  return {
+    name,
+    lastId: String(group['last-delivered-id']),
+    read: integerOf(group['entries-read'] ?? -1),
+    consumers: consumers.map((consumer) => propertiesOf(consumer)['name'] as Buffer),
+    pending: pendingOf(shard, key, name),
+  };
 }
 
-function* consumerCommands(shard: LoadedShard, key: Uint8Array, group: Buffer): Generator<Words> {
-  for (const consumer of askList(shard, ['XINFO', 'CONSUMERS', key, group])) {
-    yield ['XGROUP', 'CREATECONSUMER', key, group, propertiesOf(consumer)['name'] as Buffer];
-  }
+function* pendingOf(shard: LoadedShard, key: Uint8Array, group: Buffer): Generator<PendingEntry> {
   for (const [id, consumer, idleMs, deliveries] of entriesOf(shard, ['XPENDING', key, group])) {
-    yield [
-      ...['XCLAIM', key, group, consumer as Buffer, 0, id as Buffer],
-      ...[
-        'TIME',
-        BigInt(shard.timeMs) - BigInt(idleMs as number | bigint),
-        'RETRYCOUNT',
-        Number(deliveries),
-      ],
-      ...['FORCE', 'JUSTID'],
-    ];
+    yield {
+      id: String(id),
+      consumer: consumer as Buffer,
+      deliveredAtMs: BigInt(shard.timeMs) - integerOf(idleMs),
+      deliveries: integerOf(deliveries),
+    };
   }
 }
 

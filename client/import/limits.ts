@@ -6,6 +6,14 @@ const MiB = 1024 * 1024;
 export const stringBytesMax = 64 * MiB;
 /** The highest expiry of a key that a cluster accepts, as Unix time. */
 export const expireAtMsMax = 2n ** 63n - 1n;
+/** The highest counter of a stream that commands accept. */
+export const streamCounterMax = 2n ** 63n - 1n;
+/** A stream with more bytes is written entry by entry. `RESTORE` has room for 16 MiB, including lengths and groups. */
+export const wholeStreamBytesMax = 14 * MiB;
+/** No cluster stores a longer field or value of a stream, and a much longer one would close the connection. */
+export const streamFieldBytesMax = MiB;
+/** The consumer groups of a stream in a file. No cluster can store longer ones, so they are skipped. */
+export const streamGroupsBytesMax = 2 * MiB;
 /** A long collection is written in parts with about so many bytes and elements. */
 export const partBytes = 256 * 1024;
 export const partElementsMax = 1_000;

@@ -157,6 +157,8 @@ export const engineLimits = {
    * 10 µs, and XTRIM removes them all in 4 ms.
    */
   streamSegmentsMax: 4096,
+  /** Fields and values of an entry. The segments of a full stream must stay below 4 GiB, because DUMP relies on their sum. */
+  streamEntryBytesMax: 1_024_000,
   /** How often XREADGROUP stores that a consumer has asked for entries, if there are none. Each time is a write. */
   consumerSeenMilliseconds: 10_000,
   /**

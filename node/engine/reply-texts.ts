@@ -207,7 +207,7 @@ export const messages = {
   NO_TRIM: '-ERR syntax error, XTRIM must be called with a trimming strategy\r\n',
   INTERVAL_START: '-ERR invalid start ID for the interval\r\n',
   INTERVAL_END: '-ERR invalid end ID for the interval\r\n',
-  LONG_STREAM: `-ERR a stream may have at most ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} short or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} long entries, and ${engineLimits.collectionBytesMax} bytes for an entry or for all groups: trim it with MAXLEN or MINID, and acknowledge its entries\r\n`,
+  LONG_STREAM: `-ERR a stream may have at most ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} short or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} long entries, ${(engineLimits.commandArgumentsMax - 3) / 2} fields with ${engineLimits.streamEntryBytesMax} bytes in an entry, and ${engineLimits.collectionBytesMax} bytes for all groups: trim it with MAXLEN or MINID, and acknowledge its entries\r\n`,
   LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} fields and values: use a smaller COUNT\r\n`,
   LONG_XREADGROUP: `-ERR the groups of the streams may have at most ${engineLimits.readGroupsBytesMax} bytes together: read fewer streams\r\n`,
   REPEATED_STREAM:

@@ -9,7 +9,7 @@ function crc64(bytes: Buffer): bigint {
   return bytes.reduce((crc, byte) => (crc >> 8n) ^ (table[Number(crc & 255n) ^ byte] ?? 0n), 0n);
 }
 
-function encodeString(value: string): Buffer {
+export function encodeString(value: string): Buffer {
   const text = Buffer.from(value, 'latin1');
   const number = Number(value);
   const isInteger = value.length <= 11 && /^(0|-?[1-9]\d*)$/.test(value);
@@ -61,4 +61,54 @@ export function dumpPayload(value: string): string {
 
 export function valueInPayload(payload: string): string | undefined {
   return made.get(payload);
+}
+
+export function encodeNumber(value: number | bigint): Buffer {
+  const bytes = Buffer.alloc(9, 0x81);
+  bytes.writeBigUInt64BE(BigInt.asUintN(64, BigInt(value)), 1);
+  return bytes;
+}
+
+/** Returns an element of a listpack, with its length behind it. */
+function packElement(value: string | number): string {
+  if (typeof value === 'number' && value < 128) return String.fromCharCode(value, 1);
+  const isText = typeof value === 'string';
+  const head = Buffer.alloc(5, isText ? 0xf0 : 0xf3);
+  head.writeInt32LE(isText ? value.length : value, 1);
+  const element = head.toString('latin1') + (isText ? value : '');
+  const tail: number[] = [];
+  for (let left = element.length; left > 0; left >>= 7) {
+    tail.unshift((left & 127) | (left > 127 ? 128 : 0));
+  }
+  return element + String.fromCharCode(...tail);
+}
+
+/** The first part of the ID, and then fields and values. */
+export type PackedEntry = readonly [ms: number, ...fields: (string | number)[]];
+
+/** Returns a node of a stream. Entries with the fields of the first one omit their names. */
+export function encodeStreamNode(entries: readonly PackedEntry[]): Buffer {
+  const namesOf = (entry: PackedEntry = [0]) => entry.filter((_, at) => at % 2 === 1);
+  const names = namesOf(entries[0]);
+  const elements = entries.flatMap((entry) => {
+    const [ms, ...fields] = entry;
+    const isSame = namesOf(entry).join() === names.join();
+    const rest = isSame ? fields.filter((_, at) => at % 2 === 1) : [fields.length / 2, ...fields];
+    return [isSame ? 2 : 0, ms, 0, ...rest, rest.length + 3];
+  });
+  const all = [entries.length, 0, names.length, ...names, 0, ...elements];
+  const pack = Buffer.from(`${'\xff'.repeat(6)}${all.map(packElement).join('')}\xff`, 'latin1');
+  pack.writeUInt32LE(pack.length);
+  return Buffer.concat(['\0'.repeat(16), pack.toString('latin1')].map(encodeString));
+}
+
+/** Returns the payload of a stream without groups. */
+export function streamPayload(
+  entries: readonly PackedEntry[],
+  { added = entries.length, deletedMs = 0 } = {},
+): Buffer {
+  const head = [entries.length, entries.at(-1)?.[0] ?? 0, 0, 0, 0, deletedMs, 0, added, 0];
+  return sealPayload(
+    Buffer.concat([Buffer.from([21, 1]), encodeStreamNode(entries), ...head.map(encodeNumber)]),
+  );
 }

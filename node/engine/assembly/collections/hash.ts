@@ -1,5 +1,5 @@
 /** The commands for hashes. An element consists of a field and its value. hash-numbers.ts changes numbers. */
-import { CMD_HMSET, LISTED_BYTES_MAX } from '../generated/constants';
+import { CMD_HMSET, COLLECTION_BYTES_MAX, LISTED_BYTES_MAX } from '../generated/constants';
 import { failArity, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
 import { otherScratch, Thread } from '../arena-layout';
@@ -14,6 +14,7 @@ import {
   canList,
   elementsOf,
   endCollectionRead,
+  failLongCollection,
   failLongList,
   storePage,
   Target,
@@ -64,9 +65,10 @@ export function putField(
   keepsExpiry: bool = false,
 ): i32 {
   const bytes = itemBytes(value, length);
+  const fieldBytes = <u32>(itemEnd(field) - field);
+  if (<u64>fieldBytes + bytes > COLLECTION_BYTES_MAX) return failLongCollection(thread);
   let to: usize;
   if (element == 0) {
-    const fieldBytes = <u32>(itemEnd(field) - field);
     to = growRange(thread, target, target.end, target.end, <u64>fieldBytes + bytes);
     if (to == 0) return failChange(thread, target);
     copyBytes(to, field, fieldBytes);

@@ -30,7 +30,7 @@ import {
   Target,
   targetOf,
 } from './collection-access';
-import { earliestExpiry } from './field-expiry';
+import { earliestExpiry, plainValue } from './field-expiry';
 import { addEntry, freeTable, makeTable } from './item-table';
 import {
   countElements,
@@ -160,10 +160,21 @@ function storeRestored(thread: Thread, target: Target, page: usize, bytes: u32, 
   const width = widthOf(target.type);
   const elements = countElements(page, page + bytes, width);
   if (elements > LISTED_ELEMENTS_MAX / width) return failLongList(thread);
+  if (hasLongElement(target.type, page, page + bytes)) return failLongCollection(thread);
   if (target.type != TYPE_LIST && !isUnique(thread, page, page + bytes, width, elements)) {
     return fail(thread, MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH);
   }
   return storeAsOnly(thread, target, page, bytes, expiryMs);
+}
+
+/** Whether HSET and the like would refuse an element. Scores and expiry times don't count there. */
+function hasLongElement(type: u32, from: usize, end: usize): bool {
+  for (let at = from; end - at > COLLECTION_BYTES_MAX; at = elementEnd(at, widthOf(type))) {
+    const second = itemEnd(at);
+    const valueBytes: usize = type == TYPE_HASH ? itemEnd(second) - plainValue(second) : 0;
+    if (second - at + valueBytes > COLLECTION_BYTES_MAX) return true;
+  }
+  return false;
 }
 
 /** Stores the new value instead of the old one, whose elements don't count. */

@@ -1,11 +1,11 @@
 /** The result of SORT: a reply, or a list that is stored. */
-import { SORTED_BYTES_MAX } from '../generated/constants';
+import { COLLECTION_BYTES_MAX, SORTED_BYTES_MAX } from '../generated/constants';
 import { exchangeWindow, Thread } from '../arena-layout';
 import { failOutOfMemory, PROCEED } from '../commands/command-access';
 import { replyInteger, replyNull, writeBulk } from '../resp/write-reply';
 import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
-import { buildPage, storePageWithExpiry, Target } from './collection-access';
+import { buildPage, failLongCollection, storePageWithExpiry, Target } from './collection-access';
 import { beginReply, replyArrayHeader } from './collection-reply';
 import { itemBytes, textLength, textOf, writeItem } from './page';
 import { failLongSort, sortedElement } from './sort-elements';
@@ -73,7 +73,9 @@ export function storeSorted(thread: Thread, shard: Shard, side: Side, target: Ta
     for (let output: u32 = 0; output < outputs; output++) {
       argument = sorter.gets == 0 ? 0 : nextGet(thread, argument);
       // An absent value is stored as an empty text.
-      bytes += findOutput(thread, shard, side, argument, element) ? itemBytes(thread.address, thread.length) : 1;
+      const added: u32 = findOutput(thread, shard, side, argument, element) ? itemBytes(thread.address, thread.length) : 1;
+      if (added > COLLECTION_BYTES_MAX) return failLongCollection(thread);
+      bytes += added;
     }
   }
   const elements = (end - first) * outputs;

@@ -1,7 +1,6 @@
 /** Adds and removes entries of streams. */
 import {
   CHANGE_TRIMMED_ADDITION,
-  COLLECTION_BYTES_MAX,
   STREAM_ENTRY_OFFSET_BYTES_MAX,
   STREAM_EXACT_SEGMENTS_MAX,
   STREAM_SEGMENT_ENTRIES_MAX,
@@ -20,9 +19,9 @@ import {
   buildSegment,
   dropSegment,
   enlargeStream,
+  entryFits,
   failLongStream,
   putSegment,
-  rootFits,
   storeStream,
   undoChange,
 } from './store-stream';
@@ -87,7 +86,7 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   for (let index = first; index < thread.argc; index++) {
     fieldBytes += itemBytes(argumentAt(thread, index), argumentLength(thread, index));
   }
-  if (fieldBytes > COLLECTION_BYTES_MAX) return failLongStream(thread);
+  if (!entryFits(thread.argc - first, fieldBytes)) return failLongStream(thread);
   const segments: u32 = target.record == 0 ? 0 : headAt(target.end).segments;
   const idBytes = integerItemBytes(<i64>id.seq);
   let opens: bool = segments == 0;
@@ -103,7 +102,7 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   const whole = bytes + (bytes < LONG ? 2 : 10);
   const kept = segments - cut.segments;
   const more: u32 = opens ? 1 : 0;
-  if (!rootFits(target, whole, kept + more) || kept + more > segmentsMaxOf(target)) return failLongStream(thread);
+  if (kept + more > segmentsMaxOf(target)) return failLongStream(thread);
   if (cut.isAll) return storeAdded(thread, target, id, cut, buildEmpty(thread, target, cut));
   const grows = kept > 0 && opens && target.collection == 0;
   if (grows && !enlargeStream(thread, target)) return undoChange(thread, target);

@@ -226,8 +226,7 @@ export function storeDraft(thread: Thread, target: Target): i32 {
   const groupBytes: u32 = target.record == 0 ? 0 : headAt(target.end).groupBytes;
   const bytes = bytesOfDraft(thread);
   const all = <u64>groupBytes - draft.placeBytes + bytes;
-  const entries: u32 = target.record == 0 ? 0 : <u32>(start - target.page);
-  if (bytes > draft.placeBytes && !pageFits(all + entries + HEAD_BYTES)) {
+  if (bytes > draft.placeBytes && !pageFits(all + HEAD_BYTES)) {
     draft.isLong = 1;
     return failLongStream(thread);
   }

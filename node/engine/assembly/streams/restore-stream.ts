@@ -8,7 +8,7 @@
  *
  * The second step stores it.
  */
-import { STREAM_EXACT_SEGMENTS_MAX, STREAM_SEGMENTS_MAX } from '../generated/constants';
+import { STREAM_EXACT_SEGMENTS_MAX, STREAM_SEGMENT_ENTRIES_MAX, STREAM_SEGMENTS_MAX } from '../generated/constants';
 import { header, Thread } from '../arena-layout';
 import { buildPage, makeLarge, pageFits, storePageWithExpiry, Target } from '../collections/collection-access';
 import { integerItemBytes, integerOfItem, isIntegerItem, writeIntegerItem } from '../collections/page';
@@ -24,7 +24,7 @@ import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { ENTRY_DELETED, ENTRY_SAME_FIELDS } from './dump-stream';
 import { readGroups } from './restore-groups';
-import { buildSegment, failLongStream, putSegment, storeStreamHead } from './store-stream';
+import { buildSegment, entryFits, failLongStream, putSegment, storeStreamHead } from './store-stream';
 import {
   FIRST_SEGMENT_PAGE,
   HEAD_BYTES,
@@ -203,6 +203,7 @@ function readEntries(
     if (at == 0 || count < 1 || count > <i64>length || !hasRoom(writer, ENTRY_ROOM)) return false;
     const start = writer.at;
     writer.at += ENTRY_ROOM;
+    const items = <u32>count * 2;
     let name = names;
     for (; count > 0 && at != 0; count--) {
       // Each deleted entry could repeat a megabyte of names, which no room limits.
@@ -212,6 +213,10 @@ function readEntries(
       else return false;
     }
     if (at == 0) return false;
+    if (isKept && !entryFits(items, writer.at - start - ENTRY_ROOM)) {
+      writer.isLong = TOO_LONG_STREAM;
+      return false;
+    }
     if (!isKept) writer.at = start;
     else if (!addEntry(writer, reading, start, entryMs, entrySeq)) return false;
     at = takeInteger(thread, writer, at, end);
@@ -221,8 +226,8 @@ function readEntries(
 
 /** Completes an entry whose fields are `ENTRY_ROOM` bytes behind `start`. Returns false if the order of IDs is wrong. */
 function addEntry(writer: Writer, reading: Reading, start: usize, ms: u64, seq: u64): bool {
-  const isFirst = reading.entries == 0;
-  if (!isFirst && !isLower(reading.lastMs, reading.lastSeq, ms, seq)) return false;
+  // As in XADD, the first ID must be above 0-0.
+  if (!isLower(reading.lastMs, reading.lastSeq, ms, seq)) return false;
   const fields = start + ENTRY_ROOM;
   const fieldBytes = <u32>(writer.at - fields);
   let segment = changetype<Segment>(reading.segment);
@@ -276,7 +281,8 @@ export function storeRestoredStream(thread: Thread, target: Target, from: usize,
   const segments = head.segments;
   const rootBytes = segments * SEGMENT_BYTES + head.groupBytes + HEAD_BYTES;
   const start = from + READING_BYTES;
-  if (!pageFits(rootBytes) || segments > STREAM_SEGMENTS_MAX + STREAM_EXACT_SEGMENTS_MAX) return failLongStream(thread);
+  const fits = pageFits(head.groupBytes + HEAD_BYTES) && head.length <= STREAM_SEGMENTS_MAX * STREAM_SEGMENT_ENTRIES_MAX;
+  if (!fits || segments > STREAM_SEGMENTS_MAX + STREAM_EXACT_SEGMENTS_MAX) return failLongStream(thread);
   const tail = end - HEAD_BYTES - head.groupBytes;
   if (segments < 2) {
     const entryBytes = segments == 0 ? 0 : changetype<Segment>(start).page;

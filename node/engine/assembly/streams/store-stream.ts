@@ -1,5 +1,11 @@
 /** Stores the root of a stream, and the pages of a large one. */
-import { INLINE_VALUE_BYTES_MAX, MESSAGE_LONG_STREAM, MESSAGE_LONG_STREAM_LENGTH } from '../generated/constants';
+import {
+  COMMAND_ARGUMENTS_MAX,
+  INLINE_VALUE_BYTES_MAX,
+  MESSAGE_LONG_STREAM,
+  MESSAGE_LONG_STREAM_LENGTH,
+  STREAM_ENTRY_BYTES_MAX,
+} from '../generated/constants';
 import { joinScratch, KIND_RECORDS, Thread } from '../arena-layout';
 import { fitsAsBookkeeping } from '../collections/bookkeeping';
 import { buildPage, pageFits, storePage, Target } from '../collections/collection-access';
@@ -106,10 +112,12 @@ export function buildCopy(thread: Thread, target: Target): usize {
   return end;
 }
 
-/** Whether a value of this length can be stored. */
-export function rootFits(target: Target, bytes: u64, segments: u32): bool {
-  const kept: u64 = target.record == 0 ? HEAD_BYTES : target.end - groupsAt(target.end);
-  return pageFits(bytes + kept + <u64>segments * SEGMENT_BYTES);
+/**
+ * Whether XADD can write an entry with so many fields and values (`items`). This must not depend on the rest of the
+ * stream, because its copy can have other segments.
+ */
+export function entryFits(items: u32, bytes: u64): bool {
+  return items + 3 <= COMMAND_ARGUMENTS_MAX && bytes <= STREAM_ENTRY_BYTES_MAX && pageFits(bytes);
 }
 
 /** Stores the value that was built. Returns PROCEED, or what the command must return. */
