@@ -154,10 +154,10 @@ export class ClusterWriter implements AsyncDisposable {
     }
   }
 
-  /** Errors that begin with ERR concern the key. All others concern the cluster, so they end the import. */
+  /** Errors that begin with ERR, WRONGTYPE or NOGROUP concern the key. All others concern the cluster, so they end the import. */
   #judge(key: Buffer, error: ReplyError | RdbError): void {
     if (error instanceof RdbError) this.#failure ??= error;
-    else if (/^(ERR|WRONGTYPE) /.test(error.message)) {
+    else if (/^(ERR|WRONGTYPE|NOGROUP) /.test(error.message)) {
       // The rest of the message contains the arguments, so it is different for each key.
       this.#options.onRefusal(key, error.message.replace(/, with args beginning with.*/, ''));
     } else this.#fail(error.message);

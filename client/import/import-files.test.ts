@@ -4,6 +4,11 @@ import { join } from 'node:path';
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
+import {
+  encodeNumber,
+  encodeStreamNode,
+  encodeString,
+} from '@r-db/node/engine/testing/dump-payload.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { exitCodes } from '../cli/exit-codes.ts';
@@ -76,6 +81,37 @@ describe('rdb import of a file', function () {
     expect(await redis.call('PEXPIRETIME', 'k')).to.equal(2n ** 63n - 1n);
   });
 
+  it('writes a stream that is too long for RESTORE', async () => {
+    await redis.call('SELECT', 0);
+    await redis.call('SET', 'long', 'old');
+    expect((await rdb(['import', '-', '--replace'], longStreamFile())).err).to.equal('');
+    const read = async (line: string) => String(await redis.call(...line.split(' ')));
+    expect(await read('XINFO STREAM long')).to.match(
+      /^length,21,.*last-generated-id,30-18446744073709551615,max-deleted-entry-id,25-0,entries-added,40,/,
+    );
+    expect((await read('XRANGE long 20 +')).replace(/n+/, 'n')).to.equal('20-0,n,19,21-0,a,b,c,d');
+    expect(await read('XINFO GROUPS long')).to.contain('last-delivered-id,3-0,entries-read,,');
+    expect(await read('XPENDING long group - + 9')).to.match(/^2-0,me,\d{13},7$/);
+    expect(await redis.call('PEXPIRETIME', 'long')).to.equal(2n ** 63n - 1n);
+  });
+
+  it('reports a long stream whose groups are too long, and continues', async () => {
+    for (const bytes of [1_100_000, 3_000_000]) {
+      const { out, err } = await rdb(
+        ['import', '-', '--flush'],
+        longStreamFile({ consumer: 'c'.repeat(bytes) }),
+      );
+      expect(err).to.contain('groups');
+      expect(out).to.contain('1 keys imported');
+    }
+  });
+
+  it('reports and removes a stream with a value that no command can have', async () => {
+    const file = longStreamFile({ value: 'x'.repeat(18_000_000) });
+    expect((await rdb(['import', '-', '--flush'], file)).err).to.contain('longer than 1 MiB');
+    expect(String(await redis.call('KEYS', '*'))).to.equal('k');
+  });
+
   it('reads standard input', async () => {
     const { code, out } = await rdb(
       ['import', '-', '--flush'],
@@ -141,5 +177,22 @@ describe('rdb import of a file', function () {
     expect(absent.code).to.equal(exitCodes.usage);
   });
 });
+
+/** A stream and a string. The file is short, because the entries share their long field. */
+function longStreamFile({ consumer = 'me', value = 'd' } = {}): Buffer[] {
+  const field = 'n'.repeat(900_000);
+  const pendingId = Buffer.alloc(16).fill(2, 7, 8);
+  const time = Buffer.alloc(8);
+  return [
+    Buffer.from(`REDIS0011\xfc${'\xff'.repeat(7)}\x7f\x15\x04long\x02`, 'latin1'),
+    encodeStreamNode(Array.from({ length: 20 }, (_, at) => [at + 1, field, at])),
+    encodeStreamNode([[21, 'a', 'b', 'c', value]]),
+    ...[21, 30, -1, 1, 0, 25, 0, 40, 1].map(encodeNumber),
+    ...[encodeString('group'), ...[3, 0, -1, 1].map(encodeNumber)],
+    ...[pendingId, time, encodeNumber(7), encodeNumber(1)],
+    ...[encodeString(consumer), time, time, encodeNumber(1), pendingId],
+    Buffer.from(`\0\x01k\x01v\xff${'\0'.repeat(8)}`, 'latin1'),
+  ];
+}
 
 const sorted = (reply: unknown): string[] => (reply as Buffer[]).map(String).sort();

@@ -34,8 +34,9 @@ export async function importKeys(
         const { database, key, expireAtMs } = part;
         expiring?.notePart(part);
         if (database >= databases) return undefined;
-        if (expireAtMs !== undefined && expireAtMs <= Date.now()) return undefined;
         const isFirst = key !== latest;
+        // A key that expires meanwhile needs its other parts, because the last one can set the expiry.
+        if (isFirst && expireAtMs !== undefined && expireAtMs <= Date.now()) return undefined;
         latest = key;
         return writer.write(database, key, commandsOf(part, replaces && isFirst));
       },

@@ -1,27 +1,34 @@
 /** The commands that write a part of a key. */
 import type { Words } from '../redis/command-buffer.ts';
 import type { KeyPart } from './rdb-file.ts';
+import { streamStateCommands } from './stream-state.ts';
 
 /** Returns the commands in their order. `replaces`: the key can exist, and this is its first part. */
 export function commandsOf(part: KeyPart, replaces: boolean): Words[] {
-  const { key, expireAtMs, elements, type } = part;
+  const { key, expireAtMs, elements, type, piece } = part;
   const [value = ''] = elements;
   if (type === 'string') {
     return [
       expireAtMs === undefined ? ['SET', key, value] : ['SET', key, value, 'PXAT', expireAtMs],
     ];
   }
+  const removal = replaces ? [['DEL', key]] : [];
+  const expiry = expireAtMs === undefined ? [] : [['PEXPIREAT', key, expireAtMs]];
+  if (piece === 'removal') return [['DEL', key]];
+  if (piece === 'entry') return [...removal, ['XADD', key, ...elements]];
+  // These commands fail without their stream, so it must not expire before them.
+  if (piece !== undefined) return [...removal, ...streamStateCommands(key, piece), ...expiry];
   if (type === 'stream') {
     return [['RESTORE', key, expireAtMs ?? 0, value, 'REPLACE', 'ABSTTL']];
   }
   // Each part sets the expiry, because the key can expire between two parts.
   return [
-    ...(replaces ? [['DEL', key]] : []),
+    ...removal,
     addElements(part),
     ...[...(part.fieldExpiries ?? [])].map(([index, expiryMs]) => {
       return ['HPEXPIREAT', key, expiryMs, 'FIELDS', 1, elements[index] ?? ''];
     }),
-    ...(expireAtMs === undefined ? [] : [['PEXPIREAT', key, expireAtMs]]),
+    ...expiry,
   ];
 }
 

@@ -18,6 +18,12 @@ export async function readLength(reader: ByteReader): Promise<number> {
   return length;
 }
 
+/** Reads a number with all its 64 bits. The highest one is the sign. */
+export async function readInteger(reader: ByteReader): Promise<bigint> {
+  if ((await reader.peek(1))[0] !== 0x81) return BigInt(await readLength(reader));
+  return (await reader.read(9)).readBigInt64BE(1);
+}
+
 /** Reads a string. A string above `stringBytesMax` is skipped, and the result is its length. */
 export async function readLongString(reader: ByteReader): Promise<Buffer | number> {
   const { length, isEncoded } = await readHeader(reader);

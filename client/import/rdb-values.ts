@@ -10,6 +10,7 @@ import { skipModuleValue } from './rdb-modules.ts';
 import { readStream, streamVersions } from './rdb-streams.ts';
 import { readLength, readLongString, readString } from './rdb-strings.ts';
 import { shortParts } from './short-parts.ts';
+import type { StreamState } from './stream-state.ts';
 
 export type ValueType = 'string' | 'list' | 'set' | 'hash' | 'sorted set' | 'stream';
 
@@ -18,9 +19,14 @@ export interface ValuePart {
   readonly type: ValueType;
   /**
    * The members of a set; fields and values of a hash, by turns; members and scores of a sorted set.
-   * A string has one element, and a stream has its payload for RESTORE.
+   * A string has one element, and a short stream has its payload for RESTORE.
    */
   readonly elements: readonly Buffer[];
+  /**
+   * A long stream has a part for each entry, whose elements are its ID, fields and values.
+   * The last part has the state of the stream, or removes a stream that is refused.
+   */
+  readonly piece?: 'entry' | StreamState | 'removal';
   /** Unix times in milliseconds at which fields of a hash expire, by their position in `elements`. */
   readonly fieldExpiries?: ReadonlyMap<number, number>;
 }
@@ -124,9 +130,7 @@ export async function readValue(
   const readHash = (isValkey ? valkeyHashes : redisHashes)[rdbType];
   if (readHash !== undefined) await readHash(reader, emitShort);
   else if (rdbType in streamVersions) {
-    const payload = await readStream(reader, rdbType);
-    if (payload === undefined) return { reason: 'a stream is longer than 64 MiB' };
-    await emit({ type: 'stream', elements: [payload] });
+    return await readStream(reader, rdbType, emit);
   } else if (rdbType === 7) {
     return { reason: `the module ${await skipModuleValue(reader)} owns their type` };
   } else {

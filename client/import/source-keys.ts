@@ -49,7 +49,7 @@ export async function decodeKey(
     { rdbType: dumped[0] ?? 0, isValkey: version >= valkeyVersion },
     (part) => void parts.push({ ...part, database, key, expireAtMs }),
   );
-  return { key, parts, refused: refused?.reason };
+  return { key, parts: refused === undefined ? parts : [], refused: refused?.reason };
 }
 
 /** Reads a key, and returns the position in the replication stream that belongs to this moment. */
