@@ -160,7 +160,7 @@ export const reasons = {
     },
     AwaitingNodes: {
       status: false,
-      meaning: 'Some nodes are not ready. Until they are, shards can not spare another copy.',
+      meaning: 'Some nodes are not ready or not in sync, so shards can not spare another copy.',
       action: nothing,
     },
     NodesAway: {

@@ -12,6 +12,8 @@ describe('evictions', () => {
   afterEach(() => world[Symbol.asyncDispose]());
 
   const most = () => world.get(resourceTypes.PodDisruptionBudget, 'demo').spec?.['maxUnavailable'];
+  const selector = () =>
+    JSON.stringify(world.get(resourceTypes.PodDisruptionBudget, 'demo').spec?.['selector']);
 
   it('are not called safe if no other node can take the data', async () => {
     world.create({ nodes: 1, replicationFactor: 1 });
@@ -48,6 +50,37 @@ describe('evictions', () => {
     await world.settle();
     expect(most()).to.equal(1);
     expect(world.reasonOf('Evictable')).to.equal('OneAtATime');
+  });
+
+  for (const [spec, allowed] of [
+    [{ nodes: 2, replicationFactor: 2 }, 0],
+    [{ replicationFactor: 3 }, 0],
+    [{ replicationFactor: 3, minInSyncReplicas: 1 }, 1],
+  ] as const) {
+    it(`count no ready node that is out of sync, with ${JSON.stringify(spec)}`, async () => {
+      world.create(spec);
+      await world.settle();
+      world.kubernetes.cutOffFollowers.add('demo-1');
+      await world.settle();
+      expect(most()).to.equal(allowed);
+      expect(world.condition('Evictable')?.message.startsWith('Not in sync: demo-1.')).to.equal(
+        allowed === 0,
+      );
+      // It still leads some shards.
+      expect(selector()).not.to.contain('demo-1');
+      world.kubernetes.cutOffFollowers.clear();
+      await world.settle();
+      expect(most()).to.equal(1);
+    });
+  }
+
+  it('of a node without any copy in sync are possible', async () => {
+    world.create({ replicationFactor: 3, shards: 1 });
+    await world.settle();
+    world.kubernetes.cutOffFollowers.add('demo-1');
+    await world.settle();
+    expect(most()).to.equal(0);
+    expect(selector()).to.contain('["demo-1"]');
   });
 
   it('wait while no shard can spare a copy, and name the missing nodes', async () => {

@@ -1,7 +1,6 @@
 /**
- * Decides how many pods may be unavailable at the same time, for the PodDisruptionBudget. One pod
- * always may, because its node hands over its shards before it ends. While nodes are not ready,
- * another pod may go only if every shard keeps enough copies in sync.
+ * Decides how many pods may be unavailable at the same time, for the PodDisruptionBudget. A pod may
+ * go only if every shard keeps enough copies in sync. Its node hands over its shards before it ends.
  *
  * With one copy of each shard, a pod may go when its data has moved to other nodes. That begins when
  * its host is cordoned, which `kubectl drain` does first.
@@ -15,7 +14,7 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
-import { holdsOnlyCopy } from './plan-replacement.ts';
+import { holdsCopy, holdsOnlyCopy } from './plan-replacement.ts';
 import { isReady } from './pod-health.ts';
 import { copiesOf } from './serving-copies.ts';
 import { wantedPlacement } from './wanted-placement.ts';
@@ -23,13 +22,13 @@ import { wantedPlacement } from './wanted-placement.ts';
 export interface Evictions {
   /** Maximal number of unavailable pods, including those that are not ready now. */
   readonly maxUnavailable: number;
-  /** Nodes that are not ready and use up the budget. Empty while a pod can be evicted. */
+  /** Nodes that are not ready, or else those that are not in sync. Empty while a pod can be evicted. */
   readonly blockers: readonly string[];
-  /** Shards that can't spare a copy until the blockers are ready. */
+  /** Shards that can't spare a copy until the blockers are back. */
   readonly shards: readonly number[];
   /** Nodes on cordoned hosts whose data must move first. */
   readonly moving?: readonly string[];
-  /** Nodes whose pods the budget leaves out, because their data has moved. */
+  /** Nodes whose pods the budget leaves out, because no shard needs them. */
   readonly exempt?: readonly string[];
 }
 
@@ -72,11 +71,26 @@ function planEvictionsOfCopies(
     // If a Lease can't be parsed, it is unknown which nodes have the data.
     return content === undefined || (inSync > 0 && inSync <= needed) ? [shard] : [];
   });
-  if (away.length === 0) return { maxUnavailable: 1, blockers: [], shards: [] };
+  if (away.length === 0) return planEvictionsOfReadyPods(observed, tight);
   if (tight.length > 0) return { maxUnavailable: 1, blockers: away, shards: tight };
   // Before any node is ready, there is no data to protect and no reason to change the budget.
   const isServing = away.length < nodes.length;
   return { maxUnavailable: isServing ? away.length + 1 : 1, blockers: [], shards: [] };
+}
+
+/** A pod stays ready when its copies fall out of sync, so Kubernetes doesn't count it as unavailable. */
+function planEvictionsOfReadyPods(observed: Observed, tight: readonly number[]): Evictions {
+  const findLagging = (shard: number): readonly string[] => {
+    const { inSync } = copiesOf(observed)(shard);
+    if (inSync.size >= observed.cluster.spec.replicationFactor) return [];
+    const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
+    return assignment.filter((node) => !inSync.has(node));
+  };
+  const shards = tight.filter((shard) => findLagging(shard).length > 0);
+  const blockers = [...new Set(shards.flatMap(findLagging))].sort();
+  // The drain of a faulty host can be the repair.
+  const exempt = blockers.filter((node) => !holdsCopy(observed, node));
+  return { maxUnavailable: shards.length > 0 ? 0 : 1, blockers, shards, exempt };
 }
 
 /**
@@ -109,8 +123,9 @@ export function judgeEvictable(context: Context): NewCondition {
   const before = cluster.status?.conditions?.find(({ type }) => type === 'Evictable');
   const sinceMs = before?.status === 'False' ? Date.parse(before.lastTransitionTime) : nowMs;
   const leftMs = sinceMs + limits.unhealthyAfterMs - nowMs;
+  const arePodsReady = podNodes(context.observed).every(({ pod }) => isReady(pod));
   const text =
-    `Not ready: ${namesText(blockers)}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
+    `Not ${arePodsReady ? 'in sync' : 'ready'}: ${namesText(blockers)}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
     `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})`;
   if (leftMs <= 0) return newCondition('Evictable', 'NodesAway', text);
   requestRecheck(findings, leftMs);

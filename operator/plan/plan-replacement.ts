@@ -168,7 +168,7 @@ function inOrder(observed: Observed, nodes: readonly ObservedNode[]): ObservedNo
 }
 
 /** True if the node is in an in-sync set. Also true if a Lease can't be parsed, for safety. */
-function holdsCopy(observed: Observed, node: string): boolean {
+export function holdsCopy(observed: Observed, node: string): boolean {
   return [...observed.shards.values()].some(
     ({ content }) => content === undefined || content.inSync.some((member) => member.node === node),
   );

@@ -53,6 +53,8 @@ export class FakeKubernetes {
   readonly brokenImages = new Set<unknown>();
   /** Names of nodes whose copies never catch up. */
   readonly stuck = new Set<string>();
+  /** Names of nodes that other leaders remove from their in-sync sets. Their pods stay ready. */
+  readonly cutOffFollowers = new Set<string>();
   /** The copies on the volumes of nodes. */
   readonly copies = new FakeCopies();
   readonly jobs: FakeJobs;
@@ -364,7 +366,9 @@ export class FakeKubernetes {
     );
     const next = [
       self,
-      ...[...assigned, ...others].filter((member) => !sameMember(member, self)),
+      ...[...assigned, ...others].filter(
+        (member) => !sameMember(member, self) && !this.cutOffFollowers.has(member.node),
+      ),
     ].filter((member) => !this.stuck.has(member.node) || sameMember(member, self));
     const same =
       next.length === inSync.length &&
