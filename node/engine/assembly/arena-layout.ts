@@ -5,7 +5,7 @@
  *   2,560      single words (../shared-words.ts), rings of changed keys
  *   4,064      in test builds, the rule that is broken (constants.ts)
  *   4,096      sections: one pair of cache lines for each thread (twin/sections.ts)
- *   12,544     texts of replies, CRC tables, command table; written once, by the set-up
+ *   12,544     texts of replies, command table; written once, by the set-up
  *   45,056     the owner of each cell: 1,024 numbers of shards
  *   47,104     state of compression (compression/state.ts)
  *   49,152     tables of the CRC64 of payloads
@@ -13,6 +13,7 @@
  *              redirects
  *              one Cell for each 16 slots: both sides of the index, and counters (twin/cell.ts)
  *              marks of removals, rings of expired keys
+ *              tables of the CRC16 of keys
  *              one Thread for each thread: registers, magazines, windows for input and output
  *              the map of 4 KiB units and the tree of free runs (memory/runs.ts)
  *   heapStart  runs of units: slabs of records and tables, large values, buffers
@@ -43,7 +44,6 @@ export { EVICTION, Header, header, keptOf, objectsOf, partialHead } from './aren
 export const SECTIONS: usize = 4096;
 export const SECTION_STRIDE: usize = 128;
 export const TEXTS: usize = 12544;
-export const CRC_TABLES: usize = 28672;
 export const COMMAND_TABLE: usize = 32768;
 /** The table uses open addressing. Its size is a power of two, well above the number of commands. */
 export const COMMAND_TABLE_ENTRIES: u32 = 512;
@@ -71,7 +71,9 @@ export const REMOVAL_MARKS: usize = CELL_REMOVALS + CELL_COUNT * 8;
 export const RINGS: usize = REMOVAL_MARKS + (DATABASES - 1) * REMOVAL_MARKS_OF_DATABASE * 8;
 export const RING_ENTRY_BYTES: usize = 24;
 export const RING_STRIDE: usize = 128 + EXPIRY_RING_ENTRIES * RING_ENTRY_BYTES;
-export const THREADS: usize = (RINGS + THREADS_MAX * RING_STRIDE + 4095) & ~4095;
+/** Eight tables of 512 bytes (memory/hash.ts). */
+export const CRC_TABLES: usize = (RINGS + THREADS_MAX * RING_STRIDE + 4095) & ~4095;
+export const THREADS: usize = CRC_TABLES + 4096;
 /** Registers, arguments, counters and magazines of a thread. Its windows follow. */
 export const THREAD_STATE_BYTES: usize = 114688;
 export const THREAD_STRIDE: usize =
@@ -471,7 +473,7 @@ export function layoutHolds(): bool {
     PARTIAL_SLABS + <usize>SIZE_CLASSES * 4 <= OBJECTS &&
     OBJECTS + <usize>SIZE_CLASSES * 4 <= KEPT && KEPT + <usize>SIZE_CLASSES * 4 + 64 <= EVICTION &&
     SECTIONS + SECTION_STRIDE * (THREADS_MAX + 1) <= TEXTS &&
-    TEXTS + TEXT_BYTES <= CRC_TABLES &&
+    TEXTS + TEXT_BYTES <= COMMAND_TABLE &&
     offsetof<Thread>() <= THREAD_END &&
     THREAD_SNAPSHOT + (THREADS_MAX + 1) * 4 <= THREAD_MAGAZINES &&
     THREAD_MAGAZINES + <usize>SIZE_CLASSES * 8 <= THREAD_NUMBER && THREAD_NUMBER + 64 <= THREAD_PACKED &&
