@@ -159,6 +159,13 @@ export const engineLimits = {
   streamSegmentsMax: 4096,
   /** Fields and values of an entry. The segments of a full stream must stay below 4 GiB, because DUMP relies on their sum. */
   streamEntryBytesMax: 1_024_000,
+  /**
+   * XREADGROUP leaves one of so many parts of the room for groups free, so that new consumers can claim pending entries.
+   * That is enough for 500 names of 40 bytes.
+   */
+  consumerReserveParts: 32,
+  /** Each group also leaves one of so many parts of the remaining room to the other groups. */
+  groupReserveParts: 16,
   /** How often XREADGROUP stores that a consumer has asked for entries, if there are none. Each time is a write. */
   consumerSeenMilliseconds: 10_000,
   /**

@@ -181,7 +181,9 @@ describe('streams', () => {
     const { collectionBytesMax, streamSegmentsMax, streamSegmentBytesMax } = engineLimits;
     const add = (value: string, ...options: string[]): string =>
       run(harness, ['XADD', 's', ...options, '*', 'f', value]);
-    expect(add('x'.repeat(collectionBytesMax))).to.match(/^-ERR a stream may have at most/);
+    expect(add('x'.repeat(collectionBytesMax))).to.match(
+      /^-ERR an entry of a stream may have at most/,
+    );
     const { streamSegmentEntriesMin, streamExactSegmentsMax } = engineLimits;
     const entries = streamSegmentsMax * streamSegmentEntriesMin + streamExactSegmentsMax;
     const value = 'x'.repeat(streamSegmentBytesMax / streamSegmentEntriesMin);
@@ -189,7 +191,8 @@ describe('streams', () => {
       add(count < streamExactSegmentsMax ? 'x'.repeat(streamSegmentBytesMax) : value);
     }
     expect(lengthOf(harness)).to.equal(entries);
-    expect(add(value)).to.match(/^-ERR a stream may have at most .* trim it with MAXLEN/);
+    expect(add(value)).to.match(/^-ERR the stream is full.* 16 MiB.* trim it with MAXLEN/);
+    expect(run(harness, ['DUMP', 's'])).to.match(/^-ERR .* XRANGE/);
     expect(add(value, 'MAXLEN', '~', '64001')).to.match(/^\$/);
     expect(lengthOf(harness)).to.equal(64_001);
     expect(run(harness, ['XTRIM', 's', 'MAXLEN', '0'])).to.equal(':64001\r\n');

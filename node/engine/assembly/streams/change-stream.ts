@@ -1,6 +1,10 @@
 /** Adds and removes entries of streams. */
 import {
   CHANGE_TRIMMED_ADDITION,
+  MESSAGE_FULL_STREAM,
+  MESSAGE_FULL_STREAM_LENGTH,
+  MESSAGE_LONG_STREAM_ENTRY,
+  MESSAGE_LONG_STREAM_ENTRY_LENGTH,
   STREAM_ENTRY_OFFSET_BYTES_MAX,
   STREAM_EXACT_SEGMENTS_MAX,
   STREAM_SEGMENT_ENTRIES_MAX,
@@ -10,7 +14,7 @@ import { Thread } from '../arena-layout';
 import { Target } from '../collections/collection-access';
 import { integerItemBytes, itemBytes, writeIntegerItem, writeItem } from '../collections/page';
 import { newPage } from '../collections/page-records';
-import { failOutOfMemory, PROCEED } from '../commands/command-access';
+import { fail, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
 import { copyBytes } from '../memory/bytes';
 import {
@@ -20,7 +24,6 @@ import {
   dropSegment,
   enlargeStream,
   entryFits,
-  failLongStream,
   putSegment,
   storeStream,
   undoChange,
@@ -86,7 +89,7 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   for (let index = first; index < thread.argc; index++) {
     fieldBytes += itemBytes(argumentAt(thread, index), argumentLength(thread, index));
   }
-  if (!entryFits(thread.argc - first, fieldBytes)) return failLongStream(thread);
+  if (!entryFits(thread.argc - first, fieldBytes)) return fail(thread, MESSAGE_LONG_STREAM_ENTRY, MESSAGE_LONG_STREAM_ENTRY_LENGTH);
   const segments: u32 = target.record == 0 ? 0 : headAt(target.end).segments;
   const idBytes = integerItemBytes(<i64>id.seq);
   let opens: bool = segments == 0;
@@ -102,7 +105,7 @@ export function appendEntry(thread: Thread, target: Target, id: StreamId, first:
   const whole = bytes + (bytes < LONG ? 2 : 10);
   const kept = segments - cut.segments;
   const more: u32 = opens ? 1 : 0;
-  if (kept + more > segmentsMaxOf(target)) return failLongStream(thread);
+  if (kept + more > segmentsMaxOf(target)) return fail(thread, MESSAGE_FULL_STREAM, MESSAGE_FULL_STREAM_LENGTH);
   if (cut.isAll) return storeAdded(thread, target, id, cut, buildEmpty(thread, target, cut));
   const grows = kept > 0 && opens && target.collection == 0;
   if (grows && !enlargeStream(thread, target)) return undoChange(thread, target);

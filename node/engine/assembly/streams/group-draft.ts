@@ -1,14 +1,23 @@
 /** A copy of a consumer group that a command changes. Then `storeDraft` stores the stream with it. */
-import { CHANGE_GROUP_CREATECONSUMER, STOP_PARK } from '../generated/constants';
+import {
+  CHANGE_GROUP_CREATECONSUMER,
+  CONSUMER_RESERVE_PARTS,
+  GROUP_RESERVE_PARTS,
+  MESSAGE_LONG_STREAM_GROUPS,
+  MESSAGE_LONG_STREAM_GROUPS_LENGTH,
+  MESSAGE_MANY_PENDING,
+  MESSAGE_MANY_PENDING_LENGTH,
+  STOP_PARK,
+} from '../generated/constants';
 import { otherScratch, Thread } from '../arena-layout';
 import { pageFits, Target } from '../collections/collection-access';
 import { dropReply } from '../collections/collection-reply';
 import { freeTemporary, takeTemporary } from '../collections/item-table';
 import { compareTexts } from '../collections/sort-elements';
-import { failOutOfMemory } from '../commands/command-access';
+import { fail, failOutOfMemory } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
 import { copyBytes } from '../memory/bytes';
-import { buildGroups, failLongStream, storeStream, undoChange } from './store-stream';
+import { buildGroups, storeStream, undoChange } from './store-stream';
 import { groupsAt, HEAD_BYTES, headAt } from './stream-entries';
 import {
   Consumer,
@@ -226,9 +235,9 @@ export function storeDraft(thread: Thread, target: Target): i32 {
   const groupBytes: u32 = target.record == 0 ? 0 : headAt(target.end).groupBytes;
   const bytes = bytesOfDraft(thread);
   const all = <u64>groupBytes - draft.placeBytes + bytes;
-  if (bytes > draft.placeBytes && !pageFits(all + HEAD_BYTES)) {
+  if (bytes > draft.placeBytes && !groupsFit(draft, all + HEAD_BYTES)) {
     draft.isLong = 1;
-    return failLongStream(thread);
+    return failLongDraft(thread);
   }
   const end = buildGroups(thread, target, <u32>all);
   if (end == 0) return undoChange(thread, target);
@@ -241,6 +250,27 @@ export function storeDraft(thread: Thread, target: Target): i32 {
   if (draft.group == 0) head.groups--;
   else if (draft.placeBytes == 0) head.groups++;
   return storeStream(thread, target);
+}
+
+/** Whether XREADGROUP has added pending entries. Those of XCLAIM are already merged with the others. */
+function hasNewDeliveries(draft: Draft): bool {
+  return draft.addedCount != 0;
+}
+
+/**
+ * Whether all groups can grow to this length. New deliveries must leave room for other groups and new consumers.
+ * Other commands can use all of it, because a restore repeats any group with XGROUP and XCLAIM.
+ */
+function groupsFit(draft: Draft, bytes: u64): bool {
+  if (!hasNewDeliveries(draft)) return pageFits(bytes);
+  const pendingBytes = (changetype<Group>(draft.group).pending + draft.addedCount) * PENDING_BYTES;
+  const needed = bytes + pendingBytes / (GROUP_RESERVE_PARTS - 1);
+  return pageFits(needed + needed / (CONSUMER_RESERVE_PARTS - 1));
+}
+
+function failLongDraft(thread: Thread): i32 {
+  if (hasNewDeliveries(draftOf(thread))) return fail(thread, MESSAGE_MANY_PENDING, MESSAGE_MANY_PENDING_LENGTH);
+  return fail(thread, MESSAGE_LONG_STREAM_GROUPS, MESSAGE_LONG_STREAM_GROUPS_LENGTH);
 }
 
 function bytesOfDraft(thread: Thread): u32 {
@@ -300,6 +330,6 @@ export function endDraft(thread: Thread, target: Target): i32 {
 export function failDraft(thread: Thread, start: usize, stored: i32): i32 {
   dropReply(thread, start);
   if (stored == STOP_PARK) return stored;
-  return draftOf(thread).isLong ? failLongStream(thread) : failOutOfMemory(thread);
+  return draftOf(thread).isLong ? failLongDraft(thread) : failOutOfMemory(thread);
 }
 
