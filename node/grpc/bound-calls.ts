@@ -17,6 +17,13 @@ import {
   type ServerInterceptor,
 } from '@grpc/grpc-js';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
+import {
+  compactLastChunk,
+  copyChunks,
+  pushCompactly,
+  waitingChunksOf,
+} from '../sockets/compact-chunks.ts';
+import { limits } from '../sockets/limits.ts';
 import type { CallMemory } from './call-memory.ts';
 import {
   callWindowBytes,
@@ -33,20 +40,30 @@ type Call = Parameters<ServerInterceptor>[1];
 interface CallInside extends Call {
   readonly stream?: ServerHttp2Stream;
   readonly metadata?: Metadata;
+  /** It keeps views of the chunks of an incomplete message. */
+  readonly decoder?: { readonly readPartialMessage: Buffer[]; readCompressFlag: Buffer };
 }
 
 /** Returns the private fields of a call. */
-export function insideOf(call: Call): Required<Pick<CallInside, 'stream' | 'metadata'>> {
-  const { stream, metadata } = call as CallInside;
-  if (typeof stream?.close !== 'function' || metadata === undefined) {
-    throw new Error('calls of grpc-js have no HTTP/2 stream any more: bound-calls.ts needs it');
+export function insideOf(
+  call: Call,
+): Required<Pick<CallInside, 'stream' | 'metadata' | 'decoder'>> {
+  const { stream, metadata, decoder } = call as CallInside;
+  if (
+    typeof stream?.close !== 'function' ||
+    metadata === undefined ||
+    decoder?.readPartialMessage === undefined
+  ) {
+    throw new Error('calls of grpc-js have other private fields now: bound-calls.ts needs them');
   }
-  return { stream, metadata };
+  return { stream, metadata, decoder };
 }
 
 /** Ends a new call with an error. Its request is not read, so it needs no memory. */
 export function refuseCall(call: Call, error: OperationError): ServerInterceptingCall {
-  const onReceiveMetadata = (): void => refuse(call, insideOf(call).stream, error);
+  const { stream } = insideOf(call);
+  dropInput(stream);
+  const onReceiveMetadata = (): void => refuse(call, stream, error);
   return new ServerInterceptingCall(call, { start: (next) => next({ onReceiveMetadata }) });
 }
 
@@ -55,10 +72,13 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
  * grpc-js have changed, because a node must not run without this bound.
  */
 export function boundCall(call: Call, memory: CallMemory, messageBytesMax: number): void {
-  const { stream, metadata } = insideOf(call);
+  const { stream, metadata, decoder } = insideOf(call);
   widenWindow(stream.session);
   const requests = new RequestMemory(messageBytesMax);
-  const share = memory.openCall(bytesOf(metadata), {
+  // Frames from the first read of a connection are already there.
+  const waitingBytes =
+    stream.readableLength + waitingChunksOf(stream).length * limits.chunkObjectBytes;
+  const share = memory.openCall(bytesOf(metadata) + waitingBytes, {
     waitsForClient: () => stream.writableLength > 0 || requests.isBegun,
     // A refused call is already closed, but waits until its client has read the earlier answers.
     cutOff: () =>
@@ -68,14 +88,27 @@ export function boundCall(call: Call, memory: CallMemory, messageBytesMax: numbe
   const decoders = stream.listeners('data');
   stream.removeAllListeners('data');
   if (share === undefined) {
+    dropInput(stream);
     // grpc-js must begin the call before it can be refused.
     process.nextTick(() => refuse(call, stream));
     return;
   }
   stream.once('close', () => share.close());
+  // A client can fill its window while the call reads nothing, so chunks count from their arrival.
+  stream.push = (chunk: Buffer | null) => {
+    if (chunk === null || (!refused.has(stream) && share.reserve(chunk.length))) {
+      return pushCompactly.call(stream, chunk);
+    }
+    refuse(call, stream);
+    return false;
+  };
   stream.on('data', (chunk: Buffer) => {
-    if (refused.has(stream) || !share.reserve(requests.add(chunk))) refuse(call, stream);
-    else for (const decode of decoders) decode.call(stream, chunk);
+    share.release(chunk.length);
+    if (refused.has(stream) || !share.reserve(requests.add(chunk))) return refuse(call, stream);
+    for (const decode of decoders) decode.call(stream, chunk);
+    decoder.readCompressFlag = copyChunks([decoder.readCompressFlag]);
+    if (requests.isBegun) compactLastChunk(decoder.readPartialMessage);
+    else decoder.readPartialMessage.length = 0;
   });
   const send = call.sendMessage.bind(call);
   call.sendMessage = (message, sent) => {
@@ -90,6 +123,11 @@ export function boundCall(call: Call, memory: CallMemory, messageBytesMax: numbe
     if (bytes <= smallAnswerBytes) share.addBytes(bytes);
     else if (!share.reserve(bytes)) share.cutOff();
   };
+}
+
+/** A refused call stays open while its client reads nothing, so further chunks must not wait in it. */
+function dropInput(stream: ServerHttp2Stream): void {
+  stream.push = (chunk: Buffer | null) => chunk === null && pushCompactly.call(stream, null);
 }
 
 const widened = new WeakSet<Http2Session>();

@@ -9,6 +9,7 @@ import type {
   ServerHttp2Session,
   ServerHttp2Stream,
 } from 'node:http2';
+import { waitingChunksOf } from '../sockets/compact-chunks.ts';
 import {
   strangerCallsMax,
   strangerCallsOfConnection,
@@ -78,7 +79,7 @@ export class StrangerFloods {
   /** Node.js pushes each frame into its stream. A paused stream emits no event for it. */
   #watchCall(sender: Sender, stream: ServerHttp2Stream, costOfByte: number): void {
     // Frames from the first read of a connection are already there.
-    const { length: frames } = (stream as unknown as { readableBuffer: Buffer[] }).readableBuffer;
+    const frames = waitingChunksOf(stream).length;
     let total = 0;
     const admitFrames = (count: number, bytes: number): boolean => {
       const calls = count * strangerCosts.frame + bytes * costOfByte;

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, Socket } from 'node:net';
+import { Duplex } from 'node:stream';
 import { credentials } from '@grpc/grpc-js';
 import {
   type HealthCheckResponse,
@@ -8,6 +9,7 @@ import {
 } from '@r-db/proto/generated/grpc/health/v1/health.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { waitingChunksOf } from '../sockets/compact-chunks.ts';
 import { ConnectionPlaces } from './connection-places.ts';
 import {
   callUnary,
@@ -16,6 +18,7 @@ import {
   startGrpcHarness,
 } from './testing/grpc-harness.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
+import { forwardBytes } from './tunnels.ts';
 
 describe('tunnels to the gRPC ports of all nodes', () => {
   let harness: GrpcHarness;
@@ -115,5 +118,17 @@ describe('tunnels to the gRPC ports of all nodes', () => {
     }
     await closed.promise;
     expect(harness.server.connections()).to.equal(5);
+  });
+});
+
+describe('the end of a tunnel that reads nothing', () => {
+  it('gets one chunk, and the others wait in a few buffers', async () => {
+    const from = new Duplex({ read: () => {} });
+    const to = new Duplex({ write: () => {} });
+    forwardBytes({ from, to });
+    await once(from, 'resume');
+    for (let count = 0; count < 10_000; count++) from.push(Buffer.of(count));
+    expect([to.writableLength, from.readableLength]).to.deep.equal([1, 9_999]);
+    expect(waitingChunksOf(from).length).to.be.below(15);
   });
 });

@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { compactInput } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
 import type { TopologySource } from './grpc-context.ts';
 import { tunnelBufferBytes } from './limits.ts';
@@ -93,7 +94,7 @@ export class Tunnels {
     const node = connect(options);
     this.#add(node);
     client.write('HTTP/1.1 200 OK\r\n\r\n');
-    node.pipe(client);
+    forwardBytes({ from: node, to: client });
     const begin = (bytes: Buffer): void => {
       // Each tunnel inside of another one would send all bytes of the client once more.
       if (bytes[0] === firstByte) {
@@ -101,7 +102,7 @@ export class Tunnels {
         return;
       }
       node.write(bytes);
-      client.pipe(node);
+      forwardBytes({ from: client, to: node });
     };
     if (rest.length > 0) begin(rest);
     else client.once('data', begin);
@@ -117,6 +118,19 @@ export class Tunnels {
     // After an error, `close` follows.
     end.on('error', () => undefined).once('close', () => this.#ends.delete(end));
   }
+}
+
+/** Like `pipe`, but only one chunk waits at the destination. The others wait at the source, which merges them. */
+export function forwardBytes({ from, to }: { readonly from: Duplex; readonly to: Duplex }): void {
+  compactInput(from);
+  const onSent = (): void => {
+    if (to.writableLength === 0) from.resume();
+  };
+  from.on('data', (chunk: Buffer) => {
+    to.write(chunk, onSent);
+    if (to.writableLength > 0) from.pause();
+  });
+  from.once('end', () => to.end()).resume();
 }
 
 /** Nothing reads this socket any more, so it must not wait for the end of its client. */

@@ -1,5 +1,6 @@
 /** Bounds the input of a TLS connection that never arrives as data, so that no other limit counts it. */
 import type { TLSSocket } from 'node:tls';
+import { compactInput } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
 /** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
@@ -7,6 +8,7 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   // After an invalid record, Node.js only emits an error. It continues to read, and keeps all bytes.
   // It reports repeated requests for a second handshake of TLS 1.2 in the same way.
   socket.on('error', () => socket.destroy());
+  compactInput(socket);
   let secrets = 0;
   let periodEndMs = 0;
   const countSecret = (): void => {

@@ -11,6 +11,12 @@ export const limits = {
   inputViewsMax: 512,
   /** Copied replies of a connection with TLS that are not sent yet. Longer: slow readers use more memory. */
   secureBytesMax: 16 * 1024,
+  /** The number of these replies. More: their objects use more memory. */
+  secureWritesMax: 16,
+  /** Memory of a waiting chunk in addition to its bytes. Measured: 380. */
+  chunkObjectBytes: 400,
+  /** Shorter chunks are merged while they wait. Longer: more copies. Shorter: more memory for their objects. */
+  shortChunkBytes: 8 * 1024,
   /** Time for a client to begin with TLS and to complete the handshake. Longer: strangers use more memory. */
   handshakeMs: 10_000,
   /**

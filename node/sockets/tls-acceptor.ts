@@ -5,6 +5,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
+import { compactInput } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
 import { HandshakePace } from './handshake-pace.ts';
 import { limits } from './limits.ts';
@@ -86,6 +87,7 @@ export class TlsAcceptor {
       allowHalfOpen: socket.allowHalfOpen,
     };
     this.#pending.set(name, pending);
+    compactInput(socket);
     // A client that leaves during the handshake is gone.
     socket.allowHalfOpen = false;
     socket.on('error', () => undefined);
