@@ -4,12 +4,14 @@
  */
 import type { Outcome } from '../replication/batches.ts';
 import type { ByteSocket } from '../sockets/byte-socket.ts';
+import { compactLastChunk, copyChunks } from '../sockets/compact-chunks.ts';
+import { limits } from '../sockets/limits.ts';
 import type { Client } from './client-state.ts';
 import { HeldReplies } from './held-replies.ts';
 import type { LongReply } from './long-value.ts';
 import type { Recipient } from './outbox.ts';
 import type { PushFrame } from './pubsub/push-frames.ts';
-import { bytesOf, PushQueue } from './pubsub/push-queue.ts';
+import { bytesOf, memoryOf, PushQueue } from './pubsub/push-queue.ts';
 import type { Subscriber } from './pubsub/subscriptions.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { Reply } from './resp-reply.ts';
@@ -35,6 +37,10 @@ export class ConnectionOutput implements Recipient, Subscriber {
   /** While the client is choked: the bytes written since then, and those of them that it has read. */
   #writtenBytes = 0;
   #readBytes = 0;
+  /** The unsent bytes of the socket stay in the arena, so they count as no extra memory. */
+  #isUnsentInArena = false;
+  /** Copies of the last output of a choked client, which the socket gets in one write. */
+  #tail: Buffer[] | undefined;
   /** Only for clients that get messages. */
   #pushes: PushQueue | undefined;
   #isInReply = false;
@@ -136,6 +142,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     }
     if (this.isInReply) {
       pushes.add(frame);
+      if (this.#choked) this.#countUnsent();
       return false;
     }
     const isFirst = this.isEmpty;
@@ -145,7 +152,11 @@ export class ConnectionOutput implements Recipient, Subscriber {
       return isFirst;
     }
     outbox.flushOne(this);
-    for (const part of frame) this.write(part);
+    for (const part of frame) {
+      // All subscribers share a long part.
+      if (part.length < limits.shortChunkBytes) this.write(part);
+      else this.#write(part, false);
+    }
     return true;
   }
 
@@ -192,17 +203,38 @@ export class ConnectionOutput implements Recipient, Subscriber {
   }
 
   /**
-   * Writes to the socket; called by the outbox. Returns false if the kernel has not accepted all
-   * bytes yet.
+   * Writes to the socket; called by the outbox. Returns false if the socket still uses the bytes.
    */
   write(bytes: Uint8Array): boolean {
-    return this.#write(bytes, false);
+    if (!this.#choked || this.isClosed) return this.#write(bytes, false);
+    // Messages continue to arrive. Each waiting write would keep its objects and a whole outbox alive.
+    this.#tail ??= [];
+    this.#tail.push(copyChunks([bytes]));
+    compactLastChunk(this.#tail);
+    if (bytesOf(this.#tail) >= limits.shortChunkBytes) this.#writeTail();
+    else {
+      this.#noticeProgress(0);
+      this.#countUnsent();
+    }
+    return true;
   }
 
-  /**
-   * `inArena`: the bytes stay in the arena while they are unsent, so they count as no extra memory.
-   */
+  #writeTail(): void {
+    const tail = this.#tail;
+    if (tail === undefined) return;
+    this.#tail = undefined;
+    this.#write(tail.length === 1 ? (tail[0] as Buffer) : copyChunks(tail), false);
+  }
+
+  /** Sends all output, and then closes this side of the connection. */
+  endOutput(): void {
+    this.#context.outbox.flushOne(this);
+    this.#writeTail();
+    this.#socket.end();
+  }
+
   #write(bytes: Uint8Array, inArena: boolean): boolean {
+    this.#writeTail();
     if (this.#socket.destroyed) {
       return true;
     }
@@ -218,8 +250,16 @@ export class ConnectionOutput implements Recipient, Subscriber {
     } else {
       this.#noticeProgress(bytes.length);
     }
-    this.#context.unsent.set(this, inArena ? 0 : this.#socket.unsentBytes);
+    this.#isUnsentInArena = inArena;
+    this.#countUnsent();
     return false;
+  }
+
+  /** Reports the memory of a choked client. This can disconnect it. */
+  #countUnsent(): void {
+    const inSocket = this.#isUnsentInArena ? 0 : this.#socket.unsentBytes;
+    const waiting = memoryOf(this.#tail ?? []) + (this.#pushes?.memoryBytes ?? 0);
+    this.#context.unsent.set(this, inSocket + waiting);
   }
 
   /**
@@ -241,6 +281,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     this.#choked = false;
     this.#context.unsent.delete(this);
     this.#context.outbox.releaseBuffer(this);
+    this.#writeTail();
   }
 
   beginLongValue(value: LongReply): void {

@@ -21,7 +21,7 @@ export interface Recipient {
    * by `letGo`.
    */
   holdsOutbox: boolean;
-  /** Writes bytes to the socket. Returns false if the kernel has not accepted all of them yet. */
+  /** Writes bytes to the socket. Returns false if the socket still uses them. */
   write(bytes: Uint8Array): boolean;
 }
 

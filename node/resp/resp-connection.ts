@@ -465,8 +465,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     }
     this.#closingSinceMs = this.#context.clock.monotonicMs();
     this.#context.closing.add(this);
-    this.#context.outbox.flushOne(this.#output);
-    this.#socket.end();
+    this.#output.endOutput();
     // Unread input would make the kernel send a reset, and the client would lose the reply.
     this.#socket.resume();
   }

@@ -1,5 +1,7 @@
 /** The messages of one client that wait for the end of a long reply, and the limits for a client that reads slowly. */
 import { serverLimits } from '../../runtime/limits.ts';
+import { copyChunks } from '../../sockets/compact-chunks.ts';
+import { limits } from '../../sockets/limits.ts';
 import type { PushFrame } from './push-frames.ts';
 
 const nothing: readonly PushFrame[] = [];
@@ -10,14 +12,26 @@ export function bytesOf(frame: PushFrame): number {
   return bytes;
 }
 
+/** Returns the bytes of the parts and of their objects. */
+export const memoryOf = (parts: PushFrame): number =>
+  bytesOf(parts) + parts.length * limits.chunkObjectBytes;
+
 export class PushQueue {
+  /** Memory of all waiting messages. */
+  memoryBytes = 0;
   #frames: PushFrame[] = [];
   #bytes = 0;
   /** Since when the client has been late, monotonic milliseconds; 0: it isn't. */
   #lateSinceMs = 0;
 
   add(frame: PushFrame): void {
-    this.#frames.push(frame);
+    // A short part would keep a whole pool of buffers alive.
+    this.#frames.push(
+      frame.map((part) =>
+        part.length < serverLimits.sharedPushBytesMin ? copyChunks([part]) : part,
+      ),
+    );
+    this.memoryBytes += memoryOf(frame);
     this.#bytes += bytesOf(frame);
   }
 
@@ -26,6 +40,7 @@ export class PushQueue {
     const frames = this.#frames;
     this.#frames = [];
     this.#bytes = 0;
+    this.memoryBytes = 0;
     return frames;
   }
 
