@@ -47,6 +47,8 @@ export class AnyRunner extends CommandRunner {
   #watched: WatchedKeys | undefined;
   /** A valid WATCH has failed. The transaction can follow in the same pipeline, and must not run without its check. */
   #isWatchLost = false;
+  /** A WATCH had several slots. As in Redis Cluster, a transaction over them must fail, too. */
+  #isWatchRefused = false;
   /** The engine has seen the beginning of an incomplete command. */
   #engineHasPart = false;
 
@@ -178,6 +180,7 @@ export class AnyRunner extends CommandRunner {
     this.#watched?.free();
     this.#watched = undefined;
     this.#isWatchLost = false;
+    this.#isWatchRefused = false;
   }
 
   /** Returns the number of commands that have their replies already. */
@@ -194,6 +197,7 @@ export class AnyRunner extends CommandRunner {
     } else if (row.name === 'EXEC') {
       if (transaction.isAborted) this.#replyNow(messages.EXEC_ABORT);
       else if (transaction.hasSeveralSlots(this.#watched?.slot)) this.#replyNow(severalSlots);
+      else if (this.#isWatchRefused && transaction.slots.size > 1) this.#replyNow(severalSlots);
       else if (this.#isWatchLost) this.#replyNow(nulls[this.#options.client.protocol].toString());
       else this.#execute(transaction);
       this.#endTransaction();
@@ -228,6 +232,7 @@ export class AnyRunner extends CommandRunner {
     if ((reader.count - firstKey) % step !== 0) {
       this.#replyNow(`${messages.WRONG_ARITY}${name.toLowerCase()}${messages.COMMAND_END}`);
     } else if (slots.size > 1) {
+      this.#isWatchRefused = true;
       this.#replyNow(severalSlots);
     } else if (!versions.every((version) => /^(0|[1-9]\d{0,15})$/.test(version))) {
       this.#replyNow(messages.NOT_AN_INTEGER);
@@ -359,7 +364,7 @@ export class AnyRunner extends CommandRunner {
     const { protocol, database } = client;
     const { services } = router;
     const call = {
-      ...{ words, protocol, database, router, services },
+      ...{ words, clientId: client.id, protocol, database, router, services },
       isGone: () => owner.isClosed,
       hasLeft: () => client.hasLeft,
     };

@@ -10,6 +10,7 @@ import { ShardCaller } from './shard-caller.ts';
 export interface ClusterCall {
   /** The name of the command and its arguments. They stay valid. */
   readonly words: readonly Buffer[];
+  readonly clientId: number;
   readonly protocol: 2 | 3;
   readonly database: number;
   readonly router: RequestRouter;
@@ -56,11 +57,15 @@ export async function askOtherNodesByName(
   const command = encodeCommand(words);
   const replies = await Promise.all(
     call.router.otherNodes().map(async (node) => {
-      return [node, await sendCommand(call, command, { firstSlot: 0, lastSlot: 0, node })] as const;
+      return [node, await askNode(call, node, command)] as const;
     }),
   );
   return new Map(replies.filter(([, { length }]) => length > 0));
 }
+
+/** Sends an encoded command to another node. The reply is empty if that node gives no answer. */
+export const askNode = (call: NodeCall, node: string, command: Uint8Array): Promise<Uint8Array> =>
+  sendCommand(call, command, { firstSlot: 0, lastSlot: 0, node });
 
 function sendCommand(
   { protocol, database, router, isGone }: NodeCall,
@@ -87,11 +92,11 @@ function sendCommand(
 
 /** Runs a command in JavaScript on this node. */
 export async function runHere(call: ClusterCall, command: ServerCommand): Promise<Reply> {
-  const { protocol, services, words } = call;
+  const { clientId, protocol, services, words } = call;
   const reply = new Reply(protocol);
   await command.run({
     ...{ arguments: words, services, reply },
-    connection: new ShardCaller({ protocol, shard: 0, database: 0, isGone: call.isGone }),
+    connection: new ShardCaller({ clientId, protocol, shard: 0, database: 0, isGone: call.isGone }),
   });
   return reply;
 }

@@ -26,6 +26,7 @@ import {
   errorIn,
   runHere,
 } from './cluster-call.ts';
+import { listClients } from './cluster-clients.ts';
 import { pubsub } from './cluster-pubsub.ts';
 import { saveCommands } from './cluster-save.ts';
 import { copyKey, moveKey } from './copy-databases.ts';
@@ -210,6 +211,12 @@ const pauseAll: ClusterCommand = async (call) => {
   return reply.bytes();
 };
 
+const clientSubcommands: ReadonlyMap<string, ClusterCommand> = new Map([
+  ['LIST', listClients],
+  ['PAUSE', pauseAll],
+  ['UNPAUSE', pauseAll],
+]);
+
 const clusterCommands: ReadonlyMap<string, ClusterCommand> = new Map([
   ['COPY', copyKey],
   ['DBSIZE', databaseSize],
@@ -230,8 +237,8 @@ export function findClusterCommand(
   name: string,
   subcommand: Uint8Array | undefined,
 ): ClusterCommand | undefined {
-  const isPause = name === 'CLIENT' && /^(UN)?PAUSE$/.test(word(subcommand));
-  const command = isPause ? pauseAll : clusterCommands.get(name);
+  const command =
+    name === 'CLIENT' ? clientSubcommands.get(word(subcommand)) : clusterCommands.get(name);
   return command && (async (call) => refuseLongCall(name, call) ?? command(call));
 }
 

@@ -7,6 +7,8 @@ export interface ShardCallerOptions {
   readonly protocol: 2 | 3;
   readonly shard: number;
   readonly database: number;
+  /** The ID of the client, if it is connected to this node. */
+  readonly clientId?: number;
   readonly isGone?: () => boolean;
 }
 
@@ -14,14 +16,21 @@ export interface ShardCallerOptions {
 const user = new User('');
 
 export class ShardCaller implements Caller {
-  readonly client = new Client({ id: 0, address: '', localAddress: '', nowMs: 0, user });
+  readonly client: Client;
   readonly heldBytes = 0;
   readonly unsentBytes = 0;
   readonly subscriber = undefined;
   readonly onlyShard: number;
   readonly #isGone: () => boolean;
 
-  constructor({ protocol, shard, database, isGone = () => false }: ShardCallerOptions) {
+  constructor({
+    clientId = 0,
+    protocol,
+    shard,
+    database,
+    isGone = () => false,
+  }: ShardCallerOptions) {
+    this.client = new Client({ id: clientId, address: '', localAddress: '', nowMs: 0, user });
     this.client.protocol = protocol;
     this.client.database = database;
     this.onlyShard = shard;

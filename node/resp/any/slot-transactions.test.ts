@@ -88,6 +88,20 @@ describe('transactions for each slot', () => {
       expect(await execute(client, [['SET', 'a', '1']])).to.deep.equal(['OK']);
     }));
 
+  it('do not run after a WATCH of several slots', () =>
+    withSlotTransactions(async (_, client) => {
+      await client.expect(['WATCH', 'a', 'b'], severalSlots);
+      await client.expect(['MULTI'], '+OK\r\n');
+      for (const key of ['a', 'b']) await client.expect(['SET', key, '1'], '+QUEUED\r\n');
+      await client.expect(['EXEC'], severalSlots);
+      expect(
+        await execute(client, [
+          ['INCR', 'a'],
+          ['INCR', 'b'],
+        ]),
+      ).to.deep.equal([1, 1]);
+    }));
+
   it('reply with an error for the slots that fail', () =>
     withSlotTransactions(async (_, client) => {
       await client.expect(['SET', 'text', 'x'], '+OK\r\n');

@@ -1,0 +1,48 @@
+/**
+ * CLIENT LIST on the port `any`. It covers all nodes, because job queues find their living workers
+ * by the names of connections. Some delete the jobs of the others.
+ */
+import { serverLimits } from '../../runtime/limits.ts';
+import { client as clientCommand } from '../commands/client.ts';
+import {
+  askNode,
+  type ClusterCall,
+  type ClusterCommand,
+  errorIn,
+  runHere,
+} from './cluster-call.ts';
+import { encodeCommand } from './encode-command.ts';
+
+const { clusterKeysBytesMax } = serverLimits;
+const tooLong = Buffer.from(
+  `-ERR the list of clients has more than ${clusterKeysBytesMax} bytes: use a filter, or the port direct of each node\r\n`,
+);
+
+/** One client after the other collects the lines, so their memory is bounded. */
+export const listClients: ClusterCommand = async (call) => {
+  let reply: Uint8Array = new Uint8Array(0);
+  await call.router.longReplies.run(async () => {
+    if (!call.isGone()) reply = await collectClients(call);
+  });
+  return reply;
+};
+
+async function collectClients(call: ClusterCall): Promise<Uint8Array> {
+  const inResp2 = { ...call, protocol: 2 } as const;
+  const command = encodeCommand(call.words);
+  const texts: Uint8Array[] = call.protocol === 3 ? [Buffer.from('txt:')] : [];
+  let bytes = texts[0]?.length ?? 0;
+  for (const node of [undefined, ...call.router.otherNodes()]) {
+    const reply =
+      node === undefined
+        ? (await runHere(inResp2, clientCommand)).bytes()
+        : await askNode(inResp2, node, command);
+    if (errorIn([reply]) !== undefined) return reply;
+    const lines = reply.subarray(reply.indexOf(0x0a) + 1, -2);
+    texts.push(lines);
+    bytes += lines.length;
+    if (bytes > clusterKeysBytesMax) return tooLong;
+  }
+  const head = `${call.protocol === 3 ? '=' : '$'}${bytes}\r\n`;
+  return Buffer.concat([Buffer.from(head), ...texts, Buffer.from('\r\n')]);
+}
