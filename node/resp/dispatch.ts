@@ -66,7 +66,7 @@ export class Dispatcher {
       this.#count(row, reply);
       return undefined;
     }
-    const heldBytes = argumentBytes > serverLimits.longCallBytesMax ? argumentBytes : 0;
+    const heldBytes = command.takesAllNames ? heldBytesOfNames(called) : 0;
     if (heldBytes > 0 && !this.#allowance.takeBytes('heap', heldBytes)) {
       reply.error('ERR there is no room for so many names: send several commands');
       this.#count(row, reply);
@@ -130,6 +130,18 @@ export function sizeProblem(
   const calledArgumentsMax = isLong ? count : engineLimits.calledArgumentsMax;
   if (bytes > calledBytesMax) return `more than ${calledBytesMax} bytes of arguments`;
   return count > calledArgumentsMax ? `more than ${calledArgumentsMax} arguments` : undefined;
+}
+
+/** Returns the memory that must be counted while a command works through its names. */
+function heldBytesOfNames({
+  argumentBytes,
+  argumentCount,
+}: {
+  readonly argumentBytes: number;
+  readonly argumentCount: number;
+}): number {
+  const bytes = argumentBytes + argumentCount * serverLimits.argumentObjectBytes;
+  return bytes > serverLimits.uncountedNamesBytesMax ? bytes : 0;
 }
 
 /** As Redis words it: at most 128 bytes of name and of arguments. */

@@ -325,11 +325,11 @@ export const serverLimits = {
    * for the longest key and a pattern.
    */
   calledBytesMax: 128 * kibibyte,
-  /**
-   * The same for commands that work in slices. Only those for subscriptions can be longer. They then use the memory
-   * for waiting commands.
-   */
+  /** The same for commands that work in slices. Only those for subscriptions can be longer. */
   longCallBytesMax: mebibyte,
+  /** Longer commands for subscriptions use the memory for waiting commands. Each argument counts with its object. */
+  uncountedNamesBytesMax: 8 * kibibyte,
+  argumentObjectBytes: 100,
   /** Subscriptions that begin or end in one slice, and the length of their names: about 1 ms for patterns. */
   subscriptionsSlice: 64,
   subscriptionBytesSlice: 16 * kibibyte,

@@ -75,6 +75,17 @@ describe('all subscriptions of a client in one command', () => {
       expect(await next.command('PSUBSCRIBE', 'b').line()).to.match(/^-ERR .* 10000 patterns/);
     }));
 
+  it('need room also below the longest call, with the objects of their names', () =>
+    withClient(
+      async (client) => {
+        for (const count of [8000, 100_000]) {
+          client.socket.write(`*${count + 1}\r\n$9\r\nSUBSCRIBE\r\n${'$0\r\n\r\n'.repeat(count)}`);
+          expect(await client.line()).to.match(/^-ERR there is no room/);
+        }
+      },
+      { bounds: { inputBytes: 2 ** 19, outputBytes: 2 ** 23 } },
+    ));
+
   it('get one error with the remedy if the memory is too small', () =>
     withClient(
       async (client) => {

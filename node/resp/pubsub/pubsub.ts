@@ -62,7 +62,7 @@ const patternBytesOfCharacter = 5;
 const eventShareMax = 2;
 
 const noMemory =
-  'OOM this node has no memory for more subscriptions: end some, use another node, or raise clients.subscriptionMebibytes';
+  'OOM this node has no memory for more subscriptions: end some, use another node, or raise the memory limit or clients.subscriptionMebibytes';
 const tooManyPatterns = `ERR the clients of a node may subscribe to ${serverLimits.patternsMax} patterns`;
 
 /** Divides names into parts of at most `subscriptionsSlice`, which are shorter if the names are long. */
