@@ -1,6 +1,7 @@
 /** One short command can take milliseconds. A transaction can't be interrupted, so it must not contain thousands. */
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { messages } from './reply-texts.ts';
 import { type Harness, makeHarness, run } from './testing/engine-harness.ts';
 
 function runRepeated(harness: Harness, words: readonly string[], times: number): string {
@@ -160,5 +161,14 @@ describe('a command that repeats a search for each element or key', () => {
     run(harness, ['XGROUP', 'CREATE', 'x', 'g', '0']);
     expect(run(harness, readRepeated(1_000, '>'))).to.match(/^-ERR the groups of the streams/);
     expect(run(harness, ['XPENDING', 'x', 'g'])).to.match(/^\*4\r\n:0\r\n/);
+  });
+
+  it('changes nothing if XREADGROUP would copy more long entries than a batch holds', () => {
+    const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+    run(harness, ['XADD', 'x', '*', 'f', 'v'.repeat(1_000_000)]);
+    run(harness, ['XGROUP', 'CREATE', 'x', 'g', '$']);
+    expect(run(harness, readRepeated(140, '0'))).to.equal(messages.MANY_PAGES);
+    expect(run(harness, ['XINFO', 'CONSUMERS', 'x', 'g'])).to.equal('*0\r\n');
+    expect(run(harness, readRepeated(40, '0'))).to.match(/^\*40\r/);
   });
 });

@@ -254,12 +254,17 @@ export function putBuiltPage(collection: usize, page: u32, built: usize, length:
   return record != 0 && storePageRecord(collection, record, must);
 }
 
+/** Whether the current batch has room for `bytes` more bytes of pages. */
+export function mayRewrite(thread: Thread, bytes: u32): bool {
+  return thread.heldNewBytes + bytes <= header().valueBytesMax + REWRITTEN_BYTES_MAX;
+}
+
 /** Whether followers can receive a new page together with the others of its command. If not, notes the reason. */
 function fitsBatch(thread: Thread, record: usize): bool {
   if (formOf(record) != FORM_POINTER) return true;
   const length = storedLength(record);
   if (length > PAGE_BYTES_MAX) thread.refusal = REFUSED_PAGE;
-  else if (thread.heldNewBytes + length > header().valueBytesMax + REWRITTEN_BYTES_MAX) thread.refusal = REFUSED_PAGES;
+  else if (!mayRewrite(thread, length)) thread.refusal = REFUSED_PAGES;
   else return true;
   return false;
 }

@@ -10,6 +10,8 @@ import {
   MESSAGE_IN_XREADGROUP_LENGTH,
   MESSAGE_LONG_XREADGROUP,
   MESSAGE_LONG_XREADGROUP_LENGTH,
+  MESSAGE_MANY_PAGES,
+  MESSAGE_MANY_PAGES_LENGTH,
   MESSAGE_MISSING_GROUP,
   MESSAGE_MISSING_GROUP_LENGTH,
   MESSAGE_NO_GROUP,
@@ -24,6 +26,7 @@ import { numberScratch, Thread } from '../arena-layout';
 import { mayWait, waitForElements } from '../collections/blocking';
 import { openTarget, Target, targetOf } from '../collections/collection-access';
 import { beginReply, dropReply, endReply, replyArrayHeader, replyMapHeader, roomOfReply } from '../collections/collection-reply';
+import { mayRewrite } from '../collections/page-records';
 import {
   cellOfArgument,
   fail,
@@ -79,6 +82,7 @@ const STREAM_REPLY_BYTES: u32 = 64;
 /** Results of `changeStream`, if a repeated key needs more than was measured before the changes. */
 const NO_ROOM: i32 = -100;
 const LONG_GROUPS: i32 = -101;
+const LONG_BATCH: i32 = -102;
 
 export function readGroups(thread: Thread): i32 {
   const parsed = parseRead(thread);
@@ -142,8 +146,9 @@ export function readGroups(thread: Thread): i32 {
 
 /** Replaces the reply that began at `start` by the error for a result of `changeStream`. */
 function failChange(thread: Thread, start: usize, result: i32): i32 {
-  if (result != NO_ROOM && result != LONG_GROUPS) return failDraft(thread, start, result);
+  if (result != NO_ROOM && result != LONG_GROUPS && result != LONG_BATCH) return failDraft(thread, start, result);
   dropReply(thread, start);
+  if (result == LONG_BATCH) return fail(thread, MESSAGE_MANY_PAGES, MESSAGE_MANY_PAGES_LENGTH);
   if (result == LONG_GROUPS) return failLongGroups(thread);
   return abandonMeasure(thread, fail(thread, MESSAGE_REPEATED_STREAM, MESSAGE_REPEATED_STREAM_LENGTH));
 }
@@ -261,6 +266,8 @@ function changeStream(thread: Thread, shard: Shard, cell: Cell, index: u32, room
       changetype<usize>(known) != 0 && thread.nowMs - known.seenMs < <i64>CONSUMER_SEEN_MILLISECONDS;
     if (isRecent) return PROCEED;
   }
+  // A small stream has its entries in the same record as its groups, so each change copies them, too.
+  if (!mayRewrite(thread, <u32>(target.end - target.page))) return LONG_BATCH;
   if (!beginDraft(thread, group, options.group + 1, isNews && !options.noAck ? entries : 0, 0)) {
     return failOutOfMemory(thread);
   }
