@@ -98,7 +98,7 @@ async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Prom
   for (let attempt = 1; ; attempt++) {
     try {
       const report = new ImportReport();
-      await using writer = await openWriter((key, reason) => report.refuseKey(key, reason));
+      await using writer = await openWriter((...refusal) => report.refuseKey(...refusal));
       await writeKeys(shard, writer, { report, signal }).catch(async (error: unknown) => {
         // The other nodes must finish these commands before they get them again.
         if (isTemporary(error)) await writer.settle();

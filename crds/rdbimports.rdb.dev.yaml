@@ -72,7 +72,7 @@ spec:
                 - rule: >-
                     self.cluster == oldSelf.cluster && has(self.server) == has(oldSelf.server) &&
                     (has(self.server) ? self.server == oldSelf.server : self.file == oldSelf.file)
-                  message: an import runs only once, so only cutOver can change; create another RDbImport
+                  message: an import runs only once, so only cutOver and acceptMissing can change; create another RDbImport
                 - rule: self.cutOver || !oldSelf.cutOver
                   message: the order to take over can't be taken back; delete the RDbImport to end it
               properties:
@@ -122,6 +122,11 @@ spec:
                     minutes. Until this is true, the import follows the server. If Sentinels watch it, first raise their down-after-milliseconds.
                   type: boolean
                   default: false
+                acceptMissing:
+                  description: >-
+                    With cutOver, the cluster takes over without the data that it can't store. Otherwise the cut-over
+                    waits while data is missing. Once both are true, this can't be taken back.
+                  type: boolean
             status:
               description: The progress. The operator writes it.
               type: object
@@ -132,6 +137,10 @@ spec:
                   format: int64
                 keys:
                   description: Copied keys.
+                  type: integer
+                  format: int64
+                missing:
+                  description: Keys and other data that the cluster can't store. The log of the Job has the reasons.
                   type: integer
                   format: int64
                 lagBytes:

@@ -25,7 +25,7 @@ export const annotations = {
    * ConfigMap at once.
    */
   settings: 'rdb.dev/settings-hash',
-  /** On the pod of an import: `true` if the cluster should take over. */
+  /** On the pod of an import: `true` if the cluster should take over, `accept-missing` if even with missing data. */
   cutOver: 'rdb.dev/cut-over',
   /** On claims: UID of the cluster whose data the volume has. */
   clusterId: 'rdb.dev/cluster-id',

@@ -1,16 +1,17 @@
 /** `rdb import`: writes the keys of Redis or Valkey into the cluster. */
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
 import { createSecureContext } from 'node:tls';
 import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
-import { ClusterWriter } from '../import/cluster-writer.ts';
+import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
 import { importKeys } from '../import/import-keys.ts';
 import { ImportReport } from '../import/import-report.ts';
 import { findMasters, importMasters } from '../import/import-server.ts';
-import { pauseMs, progressMs } from '../import/limits.ts';
+import { pauseMs, progressMs, shownKeyBytes } from '../import/limits.ts';
 import { hasFurtherData, laterWrites, versionOf } from '../import/rdb-file.ts';
-import { serveProgress, summarizeProgress, waitForOrder } from '../import/serve-progress.ts';
+import { readOrders, serveProgress, summarizeProgress } from '../import/serve-progress.ts';
 import { isSourceAddress, parseSourceAddress } from '../import/source-address.ts';
 import type { TlsOptions } from '../login.ts';
 import type { Client } from '../rdb-client.ts';
@@ -21,6 +22,8 @@ import { exitCodes } from './exit-codes.ts';
 import { jsonBytes, type Output, printable } from './output.ts';
 
 const urlForm = 'the URL must have the form redis://user:password@host:port';
+/** The name of the option, and the order to take over although data is missing. */
+const acceptMissing = 'accept-missing';
 
 export const importData: ClusterCommand = {
   usage: '[FILE|-|URL]',
@@ -30,6 +33,9 @@ export const importData: ClusterCommand = {
     replace: { help: 'replace keys that exist; without this option, the cluster must be empty' },
     flush: { help: 'delete all keys of the cluster first' },
     'cut-over': { help: 'with a URL: pause writes there as soon as the cluster has all of them' },
+    [acceptMissing]: {
+      help: "take over and succeed without the data that the cluster can't store",
+    },
   },
   takes: { min: 0, max: 1 },
   run: async (client, context) => {
@@ -46,21 +52,25 @@ export const importData: ClusterCommand = {
       throw new UsageError('--cut-over needs the URL of a server, such as redis://host:6379');
     }
     const report = new ImportReport();
+    report.acceptsMissing = args.flag(acceptMissing);
     const startedMs = Date.now();
     const { progressPort, resultFile } = importFrom;
     const server = progressPort ? await serveProgress(report, Number(progressPort)) : undefined;
-    const progress = setInterval(() => showProgress(output, report), progressMs);
+    const progress = setInterval(() => showProgress(context, report), progressMs);
     try {
       await (isLive ? importLive : importFile)(source, { client, context, report });
+    } catch (error) {
+      showProblems(output, report);
+      throw error;
     } finally {
       clearInterval(progress);
       await server?.[Symbol.asyncDispose]();
     }
     showReport(output, report, Date.now() - startedMs);
-    const { problems, sources } = report;
+    const { needsAcceptance, sources } = report;
     const takesOver = args.flag('cut-over') || Boolean(importFrom.cutOverFile);
     const lacksWrites = takesOver && sources.some(({ warning }) => warning);
-    if (problems.length > 0 || lacksWrites) return exitCodes.failed;
+    if (needsAcceptance || lacksWrites) return exitCodes.failed;
     if (resultFile) await writeFile(resultFile, JSON.stringify(summarizeProgress(report)));
     return exitCodes.ok;
   },
@@ -85,7 +95,7 @@ async function importFile(file: string, { client, context, report }: Import): Pr
 }
 
 async function importLive(url: string, { client, context, report }: Import): Promise<void> {
-  const { args, output, timeoutMs, signal, openInput, importFrom } = context;
+  const { args, timeoutMs, signal, importFrom } = context;
   const address = parseSourceAddress(url, await readCertificates(importFrom));
   if (address === undefined) {
     throw new UsageError(urlForm);
@@ -98,27 +108,44 @@ async function importLive(url: string, { client, context, report }: Import): Pro
     await importMasters(masters, { ...options, cutOver: Promise.resolve() });
     return;
   }
-  if (importFrom.cutOverFile) {
-    const ended = new AbortController();
-    const order = waitForOrder(importFrom.cutOverFile, AbortSignal.any([signal, ended.signal]));
-    // After a failure of the import, nobody waits for the order.
-    order.catch(() => undefined);
-    try {
-      await importMasters(masters, { ...options, cutOver: order });
-    } finally {
-      ended.abort();
-    }
-    return;
+  const ended = new AbortController();
+  try {
+    const cutOver = waitForOrder(context, report, ended.signal);
+    await importMasters(masters, { ...options, cutOver });
+  } finally {
+    ended.abort();
+  }
+}
+
+/** Resolves at the first order to take over. Until the signal, a later order can accept missing data. */
+function waitForOrder(
+  { importFrom: { cutOverFile }, output, openInput }: CommandContext,
+  report: ImportReport,
+  signal: AbortSignal,
+): Promise<void> {
+  const ordered = createDeferred();
+  report.acceptsMissing ||= undefined;
+  if (cutOverFile) {
+    void (async () => {
+      for await (const order of readOrders(cutOverFile, signal)) {
+        if (order === acceptMissing) report.acceptsMissing = true;
+        if (order === acceptMissing || order === 'true') ordered.resolve();
+      }
+    })();
+    return ordered.promise;
   }
   output.error('Press Enter to pause writes at the source and let the cluster take over.');
   const input = openInput();
-  const entered = createDeferred();
-  input.once('data', () => entered.resolve());
-  try {
-    await importMasters(masters, { ...options, cutOver: entered.promise });
-  } finally {
-    input.destroy();
-  }
+  signal.addEventListener('abort', () => input.destroy());
+  createInterface({ input })
+    .on('line', (line) => {
+      if (line.trim() === acceptMissing) report.acceptsMissing = true;
+      ordered.resolve();
+    })
+    .on('close', () => {
+      report.acceptsMissing ??= false;
+    });
+  return ordered.promise;
 }
 
 async function readCertificates(files: CommandContext['importFrom']): Promise<TlsOptions> {
@@ -150,12 +177,20 @@ function warnOfSentinels(output: Output, sources: ImportReport['sources']): void
   }
 }
 
-function showProgress(output: Output, { keys, sources }: ImportReport): void {
+function showProgress({ output, importFrom }: CommandContext, report: ImportReport): void {
+  const { keys, sources } = report;
   warnOfSentinels(output, sources);
   const following = sources.filter(({ lagBytes }) => lagBytes !== undefined);
   if (following.length === 0) output.error(`${keys} keys`);
   for (const { name, phase, commands, lagBytes } of following) {
     output.error(`${name}: ${phase}, ${commands} commands, ${lagBytes} bytes behind`);
+  }
+  showProblems(output, report);
+  if (following.length > 0 && report.needsAcceptance && report.acceptsMissing === undefined) {
+    const how = importFrom.cutOverFile ? 'set spec.acceptMissing' : `enter "${acceptMissing}"`;
+    output.error(
+      `The cut-over waits for this data: delete or shorten it at the source, or ${how}.`,
+    );
   }
 }
 
@@ -178,8 +213,14 @@ async function openWriter(
   { args, access, timeoutMs, signal }: CommandContext,
   report: ImportReport,
 ): Promise<ClusterWriter> {
-  const onRefusal = (key: Buffer, reason: string): void => report.refuseKey(key, reason);
-  const writer = await ClusterWriter.open(client, { access, timeoutMs, signal, onRefusal });
+  const onRefusal: WriterOptions['onRefusal'] = (...refusal) => report.refuseKey(...refusal);
+  const writer = await ClusterWriter.open(client, {
+    access,
+    timeoutMs,
+    signal,
+    onRefusal,
+    removesRefusedKeys: true,
+  });
   try {
     if (args.flag('flush')) await writer.deleteAllKeys();
     const keys = args.flag('replace') ? 0 : await writer.countKeys();
@@ -207,14 +248,19 @@ function showReport(output: Output, report: ImportReport, ms: number): void {
   if (expiredKeys > 0) output.line(`${expiredKeys} keys had expired`);
   for (const { name, phase, commands, comparedKeys, warning } of sources) {
     if (warning !== undefined) output.error(`${name}: ${warning}`);
-    if (phase !== 'done' || comparedKeys === 0) continue;
+    if (phase !== 'done' || warning !== undefined) continue;
     output.line(`${name}: ${commands} later commands, ${comparedKeys} random keys are equal`);
     output.line(
       `${name} accepts no writes for ${pauseMs / 60_000} minutes. Connect all clients to the cluster now.`,
     );
   }
+  showProblems(output, report);
+}
+
+function showProblems(output: Output, { problems }: ImportReport): void {
   for (const { reason, count, example } of problems) {
-    const key = example === undefined ? '' : `, such as "${printable(example)}"`;
+    const key =
+      example === undefined ? '' : `, such as "${printable(example.subarray(0, shownKeyBytes))}"`;
     output.error(`not imported: ${count}${key}: ${reason}`);
   }
 }

@@ -8,7 +8,8 @@ import type { Words } from '../redis/command-buffer.ts';
 import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
 import { delay } from '../retry-delay.ts';
-import { connectionsPerNode, databases, nodesPollMs } from './limits.ts';
+import { connectionsPerNode, databases, defaultValueBytesMax, nodesPollMs } from './limits.ts';
+import { refusalIn, refuseLongCommand } from './refused-commands.ts';
 
 interface WriterConnection {
   readonly address: RedisAddress;
@@ -23,7 +24,9 @@ export interface WriterOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   /** Called if the cluster refuses a command because of its key or value. */
-  readonly onRefusal: (key: Buffer, reason: string) => void;
+  readonly onRefusal: (key: Buffer, reason: string, database: number) => void;
+  /** Deletes such a key. A restore keeps the other parts, because no server has them anymore. */
+  readonly removesRefusedKeys?: boolean;
 }
 
 /**
@@ -36,7 +39,10 @@ export class ClusterWriter implements AsyncDisposable {
   readonly #ofShard: ReadonlyMap<number, readonly WriterConnection[]>;
   readonly #ranges: SlotRanges;
   readonly #options: WriterOptions;
+  readonly #removed = new WeakSet<Buffer>();
   #failure: RdbError | undefined;
+  /** The longest value that the cluster accepts. */
+  valueBytesMax = defaultValueBytesMax;
 
   private constructor(
     nodes: ReadonlyMap<string, readonly WriterConnection[]>,
@@ -78,7 +84,13 @@ export class ClusterWriter implements AsyncDisposable {
         }
       }),
     );
-    if (nodes.size > 0) return new ClusterWriter(nodes, topology, options);
+    if (nodes.size > 0) {
+      const writer = new ClusterWriter(nodes, topology, options);
+      // The first write reports a broken connection.
+      const setting = await writer.#call(0, 'CONFIG', 'GET', 'proto-max-bulk-len').catch(() => []);
+      if (Array.isArray(setting) && setting.length === 2) writer.valueBytesMax = Number(setting[1]);
+      return writer;
+    }
     throw new RdbError('UNAVAILABLE', `no node accepts Redis clients (${failures.join('; ')})`);
   }
 
@@ -101,17 +113,37 @@ export class ClusterWriter implements AsyncDisposable {
     await this.#call(0, 'FLUSHALL');
   }
 
-  /** Sends the commands of a key. Rejects if the cluster or a connection has failed. */
+  /** Sends commands of a key, whose parts must use one object as `key`. Rejects if the cluster or a connection has failed. */
   async write(database: number, key: Buffer, commands: readonly Words[]): Promise<void> {
     const connection = this.#connectionOf(database, key);
     if (connection.redis.isFull) await connection.redis.room();
     if (this.#failure !== undefined) throw this.#failure;
     this.#select(connection, database);
     for (const words of commands) {
-      connection.redis.send(words, (reply) => {
-        if (reply instanceof Error) this.#judge(key, reply);
-      });
+      if (this.#removed.has(key)) return;
+      const refusal = refuseLongCommand(words, this.valueBytesMax);
+      if (refusal !== undefined) this.#judge(database, key, refusal);
+      else {
+        connection.redis.send(words, (reply) => {
+          if (reply instanceof Error) this.#judge(database, key, reply);
+        });
+      }
     }
+  }
+
+  /** Deletes a key behind the commands that were sent for it, and drops its further parts. */
+  async removeKey(database: number, key: Buffer): Promise<void> {
+    const words = ['DEL', key];
+    if (database >= databases || this.#removed.has(key)) return;
+    this.#removed.add(key);
+    // A key whose name is refused doesn't exist.
+    if (refuseLongCommand(words, this.valueBytesMax) !== undefined) return;
+    const connection = this.#connectionOf(database, key);
+    this.#select(connection, database);
+    connection.redis.send(words, (reply) => {
+      if (reply instanceof Error && !refusalIn(reply)) this.#judge(database, key, reply);
+    });
+    await connection.redis.room();
   }
 
   /** Waits for the answers to all commands. Rejects if the cluster or a connection has failed. */
@@ -154,12 +186,12 @@ export class ClusterWriter implements AsyncDisposable {
     }
   }
 
-  /** Errors that begin with ERR, WRONGTYPE or NOGROUP concern the key. All others concern the cluster, so they end the import. */
-  #judge(key: Buffer, error: ReplyError | RdbError): void {
+  #judge(database: number, key: Buffer, error: ReplyError | RdbError): void {
+    const reason = refusalIn(error);
     if (error instanceof RdbError) this.#failure ??= error;
-    else if (/^(ERR|WRONGTYPE|NOGROUP) /.test(error.message)) {
-      // The rest of the message contains the arguments, so it is different for each key.
-      this.#options.onRefusal(key, error.message.replace(/, with args beginning with.*/, ''));
+    else if (reason !== undefined) {
+      this.#options.onRefusal(key, reason, database);
+      if (this.#options.removesRefusedKeys) void this.removeKey(database, key);
     } else this.#fail(error.message);
   }
 

@@ -12,7 +12,7 @@ function serverWith(...fields: readonly (readonly [string, number, bigint])[]): 
   });
   const footer = Buffer.from(`\x50${'\0'.repeat(9)}`);
   const replies: Readonly<Record<string, unknown>> = {
-    ...{ INFO: 'db0:keys=1', RANDOMKEY: Buffer.from('hash'), PTTL: -1 },
+    ...{ INFO: 'db0:keys=1', SCAN: ['0', [Buffer.from('hash')]], PTTL: -1 },
     DUMP:
       fields.length > 0 ? Buffer.concat([Buffer.of(22, fields.length), ...encoded, footer]) : null,
   };

@@ -1,8 +1,10 @@
 /** Compares random keys of a source with those of the cluster. */
+import { randomInt } from 'node:crypto';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
-import { comparedLifetimeMs, samplesPerDatabase } from './limits.ts';
+import { nameOf } from './key-names.ts';
+import { comparedLifetimeMs, databases, samplePositions, samplesPerDatabase } from './limits.ts';
 import { decodeKey, type SourceKey } from './source-keys.ts';
 
 const sizeCommands = {
@@ -21,19 +23,17 @@ const sizeCommands = {
 export async function compareSamples(
   source: RedisConnection,
   cluster: RedisConnection,
+  isMissing: (name: string) => boolean = () => false,
 ): Promise<number> {
   const keyspace = String(await source.call('INFO', 'keyspace'));
   let compared = 0;
   for (const [, digits] of keyspace.matchAll(/^db(\d+):/gm)) {
     const database = Number(digits);
+    if (database >= databases) continue;
     await Promise.all([source, cluster].map((server) => server.call('SELECT', database)));
-    const names = new Map<string, Buffer>();
-    const picked = Array.from({ length: samplesPerDatabase }, () => source.call('RANDOMKEY'));
-    for (const key of await Promise.all(picked)) {
-      if (Buffer.isBuffer(key)) names.set(key.toString('latin1'), key);
-    }
     await Promise.all(
-      [...names.values()].map(async (key) => {
+      (await pickKeys(source)).map(async (key) => {
+        if (isMissing(nameOf(database, key))) return;
         if (await isEqual(key, { source, cluster, database })) compared++;
         else {
           throw new RdbError('INVALID', `the key "${key}" in database ${database} is different`);
@@ -42,6 +42,18 @@ export async function compareSamples(
     );
   }
   return compared;
+}
+
+/** During a pause, RANDOMKEY never ends in many versions of Redis if all keys of the database have expired. */
+async function pickKeys(source: RedisConnection): Promise<readonly Buffer[]> {
+  const pages = Array.from({ length: samplePositions }, () =>
+    source.call('SCAN', randomInt(2 ** 32), 'COUNT', samplesPerDatabase / samplePositions),
+  );
+  // This page has all keys of a small database.
+  pages.push(source.call('SCAN', 0, 'COUNT', samplesPerDatabase));
+  const keys = (await Promise.all(pages)).flatMap((page) => (page as [Buffer, Buffer[]])[1]);
+  const distinct = new Map(keys.map((key) => [key.toString('latin1'), key]));
+  return [...distinct.values()].slice(0, samplesPerDatabase);
 }
 
 async function isEqual(

@@ -10,21 +10,35 @@ import { pauseMs } from './limits.ts';
 export class CutOver {
   readonly #isWanted: Promise<void>;
   readonly #allReady = createDeferred();
+  readonly #waitForPermit: () => Promise<void>;
+  #permit: Promise<void> | undefined;
   #others: number;
   /** Masters that may accept no writes. */
   readonly #paused = new Set<RedisAddress>();
 
-  /** `isWanted` resolves when the user wants the cluster to take over. */
-  constructor(isWanted: Promise<void>, masters: number) {
+  /** `isWanted` resolves when the user wants the cluster to take over. Then `waitForPermit` is called once for all masters. */
+  constructor(isWanted: Promise<void>, masters: number, waitForPermit = async () => {}) {
+    this.#waitForPermit = waitForPermit;
     this.#isWanted = isWanted;
     this.#others = masters;
   }
 
   /** Called once for each master, when the cluster has nearly all of its data. */
   async ready(): Promise<void> {
+    this.countMaster();
+    await Promise.all([this.#isWanted, this.#allReady.promise]);
+    this.#permit ??= this.#waitForPermit();
+    await this.#permit;
+  }
+
+  /** Called instead of `ready` for a master that has nothing to wait for. */
+  countMaster(): void {
     this.#others--;
     if (this.#others === 0) this.#allReady.resolve();
-    await Promise.all([this.#isWanted, this.#allReady.promise]);
+  }
+
+  get hasPaused(): boolean {
+    return this.#paused.size > 0;
   }
 
   /** Pauses writes at a master. Rejects with ReplyError if it can't do this. */

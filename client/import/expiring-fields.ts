@@ -2,7 +2,7 @@
 import type { ByteReader } from './byte-reader.ts';
 import { partElementsMax } from './limits.ts';
 import { readListpack } from './packed-elements.ts';
-import { readLength, readString } from './rdb-strings.ts';
+import { readElement, readLength, readString } from './rdb-strings.ts';
 import type { EmitPart } from './rdb-values.ts';
 
 type ReadHash = (reader: ByteReader, emit: EmitPart) => Promise<void>;
@@ -40,8 +40,8 @@ class ExpiringHash {
 const valkeyHash: ReadHash = async (reader, emit) => {
   const hash = new ExpiringHash(emit);
   for (let left = await readLength(reader); left > 0; left--) {
-    const field = await readString(reader);
-    const value = await readString(reader);
+    const field = await readElement(reader);
+    const value = await readElement(reader);
     const expireAtMs = Number((await reader.read(8)).readBigInt64LE());
     await hash.add(field, value, expireAtMs < 0 ? undefined : expireAtMs);
   }
@@ -54,8 +54,8 @@ const redisHash: ReadHash = async (reader, emit) => {
   const earliestMs = Number((await reader.read(8)).readBigInt64LE());
   for (let left = await readLength(reader); left > 0; left--) {
     const distance = await readLength(reader);
-    const field = await readString(reader);
-    const value = await readString(reader);
+    const field = await readElement(reader);
+    const value = await readElement(reader);
     await hash.add(field, value, distance === 0 ? undefined : earliestMs + distance - 1);
   }
   await hash.end();

@@ -17,7 +17,7 @@ export class ExpiringKeys {
 }
 
 /** A Bloom filter. */
-class KeyFilter {
+export class KeyFilter {
   readonly #bytes = new Uint8Array(keyFilterBytes);
 
   add(key: Buffer): void {

@@ -38,7 +38,7 @@ export async function followServer(
   opened: ReplicationLink,
   options: FollowOptions,
 ): Promise<void> {
-  const { writer, report, cutOver, replaces } = options;
+  const { writer, report, replaces } = options;
   await using link = opened;
   await using source = await connectSource(address, options);
   const progress = report.addSource(source.name);
@@ -46,13 +46,14 @@ export async function followServer(
   const expiring = new ExpiringKeys();
   await link.copyAll((reader) => importKeys(reader, { ...options, name: source.name, expiring }));
   await using cluster = await writer.connectAgain();
-  const stream = new StreamWriter({ cluster, source, report, expiring, replaces });
+  const { valueBytesMax } = writer;
+  const stream = new StreamWriter({ cluster, source, report, expiring, replaces, valueBytesMax });
   stream.applied = link.applied ?? 0;
   progress.phase = 'following';
   const isEnding = new AbortController();
   const signal = AbortSignal.any([options.signal, isEnding.signal]);
   const measuring = measureLag(source, stream, { progress, signal });
-  const takingOver = takeOver({ address, source, cluster, stream, progress, cutOver, signal });
+  const takingOver = takeOver({ ...options, address, source, cluster, stream, progress, signal });
   try {
     await Promise.race([applyCommands(link, stream, options), measuring, takingOver]);
   } finally {
@@ -106,6 +107,7 @@ async function measureLag(
 }
 
 interface TakeOver {
+  readonly report: ImportReport;
   readonly address: RedisAddress;
   readonly cutOver: CutOver;
   readonly signal: AbortSignal;
@@ -117,11 +119,12 @@ interface TakeOver {
 
 /** Pauses writes at the source, waits for the last one, and compares some keys. */
 async function takeOver(options: TakeOver): Promise<void> {
-  const { address, source, cluster, stream, progress, cutOver, signal } = options;
+  const { address, source, cluster, stream, progress, cutOver, signal, report } = options;
   while (progress.lagBytes === undefined || progress.lagBytes > lagBytesMax) {
     await wait(offsetPollMs, undefined, { signal });
   }
   await cutOver.ready();
+  stream.endRetries();
   progress.phase = 'taking over';
   try {
     await cutOver.pause(address, source);
@@ -142,6 +145,8 @@ async function takeOver(options: TakeOver): Promise<void> {
   }
   progress.lagBytes = 0;
   progress.commands = stream.commands;
-  progress.comparedKeys = await compareSamples(source, cluster);
+  progress.comparedKeys = await compareSamples(source, cluster, (name) =>
+    report.canBeMissing(name),
+  );
   progress.phase = 'done';
 }

@@ -3,8 +3,9 @@ import { RdbError } from '../rdb-error.ts';
 import { type ByteReader, FormatError } from './byte-reader.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
-import type { ImportReport } from './import-report.ts';
+import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
+import { nameOf } from './key-names.ts';
 import { databases } from './limits.ts';
 import { readRdb } from './rdb-file.ts';
 
@@ -42,11 +43,16 @@ export async function importKeys(
       },
       onKey: ({ database, key, expireAtMs }) => {
         if (database >= databases) {
-          report.addProblem(`the database must be from 0 to ${databases - 1}`, key);
+          report.addMissingKey(nameOf(database, key), wrongDatabase);
         } else if (expireAtMs !== undefined && expireAtMs <= Date.now()) report.expiredKeys++;
         else report.keys++;
       },
-      onRefusedKey: (key, reason) => report.addProblem(reason, key),
+      onRefusedKey: ({ database, key }, reason) => {
+        // The cluster can refuse an earlier part, too, and the key must only count once.
+        report.keys++;
+        report.refuseKey(key, reason, database);
+        return writer.removeKey(database, key);
+      },
       onRefusedData: (what) => report.addProblem(what),
     });
   } catch (error) {

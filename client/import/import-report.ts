@@ -1,5 +1,9 @@
 /** Counts what an import has done, and what it could not take over. */
-import { problemsMax } from './limits.ts';
+import { KeyFilter } from './expiring-keys.ts';
+import { nameOf, parseName } from './key-names.ts';
+import { databases, missingKeysMax, problemsMax } from './limits.ts';
+
+export const wrongDatabase = `the database must be from 0 to ${databases - 1}`;
 
 export interface Problem {
   readonly reason: string;
@@ -30,12 +34,25 @@ export class ImportReport {
   /** Keys that had expired before they were written. */
   expiredKeys = 0;
   readonly sources: SourceProgress[] = [];
+  /** Whether the user accepts the problems. Undefined: the user can still decide. */
+  acceptsMissing: boolean | undefined = false;
+  /** The reason for each refused key, by its name. A key leaves when the source deletes it, or when it fits. */
+  readonly missing = new Map<string, string>();
+  /** The names for which `missing` had no room. */
+  #furtherMissing: KeyFilter | undefined;
   readonly #problems = new Map<string, Problem>();
   readonly #refusedKeys = new WeakSet<Buffer>();
 
   /** What r_db can't store, or has refused. */
   get problems(): readonly Problem[] {
-    return [...this.#problems.values()];
+    const all = new Map([...this.#problems].map(([reason, one]) => [reason, { ...one }]));
+    for (const [name, reason] of this.missing) countProblem(all, reason, parseName(name).key);
+    return [...all.values()];
+  }
+
+  /** Whether data is missing, and the user has not accepted that. */
+  get needsAcceptance(): boolean {
+    return this.acceptsMissing !== true && this.missing.size + this.#problems.size > 0;
   }
 
   addSource(name: string): SourceProgress {
@@ -47,18 +64,37 @@ export class ImportReport {
   }
 
   /** The cluster has refused a command of a key that counts as imported. */
-  refuseKey(key: Buffer, reason: string): void {
+  refuseKey(key: Buffer, reason: string, database: number): void {
     if (this.#refusedKeys.has(key)) return;
     this.#refusedKeys.add(key);
     this.keys--;
-    this.addProblem(reason, key);
+    this.addMissingKey(nameOf(database, key), reason);
   }
 
-  addProblem(reason: string, key?: Buffer): void {
-    const isNew = !this.#problems.has(reason) && this.#problems.size >= problemsMax;
-    const name = isNew ? 'other reasons' : reason;
-    const known = this.#problems.get(name);
-    if (known !== undefined) known.count++;
-    else this.#problems.set(name, { reason: name, count: 1, example: key });
+  addMissingKey(name: string, reason: string): void {
+    if (this.missing.has(name) || this.missing.size < missingKeysMax) {
+      this.missing.set(name, reason);
+    } else if (!this.canBeMissing(name)) {
+      this.#furtherMissing ??= new KeyFilter();
+      this.#furtherMissing.add(Buffer.from(name));
+      countProblem(this.#problems, reason, parseName(name).key);
+    }
   }
+
+  /** It is true for each refused key. Above `missingKeysMax`, it is also true for a few others. */
+  canBeMissing(name: string): boolean {
+    return this.missing.has(name) || this.#furtherMissing?.canHave(Buffer.from(name)) === true;
+  }
+
+  /** Reports data outside of keys. */
+  addProblem(reason: string): void {
+    countProblem(this.#problems, reason);
+  }
+}
+
+function countProblem(problems: Map<string, Problem>, reason: string, key?: Buffer): void {
+  const name = problems.has(reason) || problems.size < problemsMax ? reason : 'other reasons';
+  const known = problems.get(name);
+  if (known !== undefined) known.count++;
+  else problems.set(name, { reason: name, count: 1, example: key });
 }

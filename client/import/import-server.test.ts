@@ -15,6 +15,8 @@ import { FakeSource } from './testing/fake-source.ts';
 import { ImportTarget } from './testing/import-target.ts';
 
 const file = readFileSync(join(import.meta.dirname, 'testing', 'valkey-9.1.rdb'));
+/** The file has a library of functions. */
+const takeOver = ['--cut-over', '--flush', '--accept-missing'];
 
 /** The string "copied" as a reply of DUMP: type, length, text, and a footer that an import ignores. */
 const dumped = `$18\r\n\0\x06copied\x0b\0${'\0'.repeat(8)}\r\n`;
@@ -40,7 +42,7 @@ const answers: Readonly<Record<string, string>> = {
   COMMAND: '*1\r\n$5\r\nplace\r\n',
   DUMP: dumped,
   PTTL: ':-1\r\n',
-  RANDOMKEY: '$5\r\nplace\r\n',
+  SCAN: '*2\r\n+0\r\n*1\r\n$5\r\nplace\r\n',
 };
 
 describe('rdb import of a live server', function () {
@@ -78,11 +80,12 @@ describe('rdb import of a live server', function () {
       ...{ file, commands: changes },
       answer: ([name = '']) => answers[name],
     });
-    const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
     const page = readFileSync(join(import.meta.dirname, '../../docs/migration.md'), 'utf8');
     const [, shown] = /\$ rdb import redis:.*\n([\s\S]*?)```/.exec(page) ?? [];
     expect(ran.out.replaceAll(new URL(source.url).host, 'old-redis:6379')).to.equal(shown);
-    expect(ran.code).to.equal(exitCodes.failed);
+    expect(ran.code).to.equal(exitCodes.ok);
+    expect(source.received).to.not.include('RANDOMKEY');
     expect(source.received).to.include('CLIENT PAUSE 600000 WRITE');
     expect(source.received).to.not.include('CLIENT UNPAUSE');
     await expectChanges();
@@ -98,7 +101,7 @@ describe('rdb import of a live server', function () {
         ...{ file, commands: changes },
         answer: ([name = '']) => (name === 'PUBSUB' ? reply : answers[name]),
       });
-      const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+      const ran = await target.rdb(['import', source.url, ...takeOver]);
       expect(ran.err.includes('down-after-milliseconds'), reply).to.equal(warns);
       await expectChanges();
     }
@@ -109,9 +112,8 @@ describe('rdb import of a live server', function () {
       ...{ file, commands: changes, breakAfter: 100 },
       answer: ([name = '']) => answers[name],
     });
-    // The user presses Enter.
     const variables = { RDB_IMPORT_URL: source.url };
-    await target.rdb(['import', '--flush'], [Buffer.from('\n')], variables);
+    await target.rdb(['import', '--flush'], [Buffer.from('accept-missing\n')], variables);
     expect(source.received.filter((command) => command.startsWith('PSYNC'))).to.have.length(2);
     await expectChanges();
   });
@@ -122,7 +124,7 @@ describe('rdb import of a live server', function () {
       answer: ([name = '', option]) =>
         option === 'version' ? '-ERR Unrecognized REPLCONF option: version\r\n' : answers[name],
     });
-    await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    await target.rdb(['import', source.url, ...takeOver]);
     expect(source.received).to.include('REPLCONF version 9.1.0');
     await expectChanges();
   });
@@ -133,7 +135,7 @@ describe('rdb import of a live server', function () {
         ...{ file, commands: [], breakCopyAfter },
         answer: ([name = '']) => answers[name],
       });
-      const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+      const ran = await target.rdb(['import', source.url, ...takeOver]);
       expect(ran.err).to.contain('ended during the copy');
       expect(ran.code).to.equal(exitCodes.failed);
     }
@@ -142,6 +144,7 @@ describe('rdb import of a live server', function () {
   it('shows its progress, and waits for an order in a file, as on Kubernetes', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'rdb-order-'));
     const order = join(folder, 'cut-over');
+    writeFileSync(order, 'true');
     const [free] = (await freePorts(1)) as [NodePorts];
     await using source = await FakeSource.start({
       ...{ file, commands: changes },
@@ -156,9 +159,9 @@ describe('rdb import of a live server', function () {
       const response = await fetch(`http://127.0.0.1:${free.any}/`).catch(() => undefined);
       return ((await response?.json()) as { readonly phase?: string } | undefined)?.phase;
     };
-    while ((await readPhase()) !== 'Following') await setTimeout(20);
+    while ((await readPhase()) !== 'DataMissing') await setTimeout(20);
     expect(source.received).to.not.include('CLIENT PAUSE 600000 WRITE');
-    writeFileSync(order, 'true');
+    writeFileSync(order, 'accept-missing');
     await running;
     expect(source.received).to.include('CLIENT PAUSE 600000 WRITE');
     rmSync(folder, { recursive: true });
@@ -178,7 +181,7 @@ describe('rdb import of a live server', function () {
       answer,
       tls: { cert, key },
     });
-    const args = ['import', source.url, '--cut-over', '--flush'];
+    const args = ['import', source.url, ...takeOver];
     expect((await target.rdb(args)).err).to.contain("can't connect to 127.0.0.1");
     await target.rdb(args, [], { RDB_IMPORT_CA: issuer });
     await expectChanges();
@@ -192,7 +195,7 @@ describe('rdb import of a live server', function () {
       ...{ file, commands: changes },
       answer: ([name = '']) => (name === 'PTTL' ? lifetime : answers[name]),
     });
-    await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    await target.rdb(['import', source.url, ...takeOver]);
     await target.redis.call('SELECT', 0);
     expect(await target.redis.call('PEXPIRETIME', 'place')).to.equal(highest);
   });
@@ -239,7 +242,7 @@ describe('rdb import of a live server', function () {
     await using source = await FakeSource.start({
       file: Buffer.from(`REDIS0009${expired}\xff${'\0'.repeat(8)}`, 'latin1'),
       commands: lines.map((line) => line.split(' ')),
-      answer: ([name = '']) => (name === 'RANDOMKEY' ? undefined : answers[name]),
+      answer: ([name = '']) => (name === 'SCAN' ? undefined : answers[name]),
     });
     return await target.rdb(['import', source.url, '--cut-over', option]);
   }
@@ -279,7 +282,7 @@ describe('rdb import of a live server', function () {
       ...{ file, commands: [['SET', 'place', 'other']] },
       answer: ([name = '']) => answers[name],
     });
-    const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
     expect(ran.err).to.contain('the key "place" in database 0 is different');
     expect(source.received.at(-1)).to.equal('CLIENT UNPAUSE');
   });
@@ -290,7 +293,7 @@ describe('rdb import of a live server', function () {
       answer: ([name = '']) =>
         name === 'COMMAND' ? '-ERR The command has no key arguments\r\n' : answers[name],
     });
-    const ran = await target.rdb(['import', source.url, '--cut-over', '--flush']);
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
     expect(ran.err).to.contain("the source has executed SWAPDB, which an import can't repeat");
     expect(ran.code).to.equal(exitCodes.failed);
   });

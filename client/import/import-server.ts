@@ -1,10 +1,12 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
+import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource, SourceError } from './connect-source.ts';
 import { CutOver } from './cut-over.ts';
 import { type FollowOptions, followServer } from './follow-server.ts';
+import { cutOverPollMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
 import { requireMaster } from './source-keys.ts';
@@ -29,10 +31,16 @@ export async function importMasters(
   masters: readonly Master[],
   options: ServerImportOptions,
 ): Promise<void> {
-  const cutOver = new CutOver(options.cutOver, masters.length);
+  const { report } = options;
   const hasOtherMasters = masters.length > 1;
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
+  const cutOver = new CutOver(options.cutOver, masters.length, async () => {
+    while (report.needsAcceptance) {
+      if (report.acceptsMissing === false) throw missingDataError();
+      await wait(cutOverPollMs, undefined, { signal });
+    }
+  });
   await Promise.all(
     masters.map((master) =>
       importMaster(master, { ...options, cutOver, signal, hasOtherMasters }).catch(
@@ -40,12 +48,20 @@ export async function importMasters(
       ),
     ),
   );
+  // The last writes before the pause can have made a key too long.
+  if (cutOver.hasPaused && report.needsAcceptance) failure.abort(missingDataError());
   if (!signal.aborted) {
     await requireSameOwners(masters, options).catch((error: unknown) => failure.abort(error));
   }
   await cutOver.end(!signal.aborted, options.timeoutMs);
   signal.throwIfAborted();
 }
+
+const missingDataError = (): RdbError =>
+  new RdbError(
+    'INVALID',
+    'data is missing, so the cluster has not taken over, and the source accepts writes: correct the data, or use --accept-missing (spec.acceptMissing of an RDbImport)',
+  );
 
 /**
  * A key that moves away looks like a deleted key, and the import might not follow its new master. Each
@@ -75,7 +91,7 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
     if (link !== undefined) return await followServer(master, link, options);
     await scanServer(master, options);
     // The other masters need not wait for this one, and it has nothing to wait for.
-    void options.cutOver.ready();
+    options.cutOver.countMaster();
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
     throw refusalOf(`${master.host}:${master.port}`, error);

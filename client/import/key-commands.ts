@@ -14,7 +14,6 @@ export function commandsOf(part: KeyPart, replaces: boolean): Words[] {
   }
   const removal = replaces ? [['DEL', key]] : [];
   const expiry = expireAtMs === undefined ? [] : [['PEXPIREAT', key, expireAtMs]];
-  if (piece === 'removal') return [['DEL', key]];
   if (piece === 'entry') return [...removal, ['XADD', key, ...elements]];
   // These commands fail without their stream, so it must not expire before them.
   if (piece !== undefined) return [...removal, ...streamStateCommands(key, piece), ...expiry];

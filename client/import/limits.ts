@@ -4,6 +4,17 @@ const MiB = 1024 * 1024;
 
 /** Longer strings are reported and skipped. No cluster can store them. */
 export const stringBytesMax = 64 * MiB;
+/** The longest value of a cluster, if the user has no right to read this setting. */
+export const defaultValueBytesMax = 16 * MiB;
+/** A node closes the connection if a word or a command exceeds the longest value by more than this. */
+export const wordOverheadBytes = MiB / 2;
+export const commandOverheadBytes = MiB;
+/** The protocol adds at most so many bytes to a word. */
+export const wordFrameBytes = 16;
+/** Refused keys whose names an import remembers. Further ones stay in its report, even if they are corrected. */
+export const missingKeysMax = 100_000;
+/** Time between two copies of refused keys that have changed. They are long, so each copy delays the source. */
+export const missingRetryMs = 30_000;
 /** The highest expiry of a key that a cluster accepts, as Unix time. */
 export const expireAtMsMax = 2n ** 63n - 1n;
 /** The highest counter of a stream that commands accept. */
@@ -23,6 +34,8 @@ export const commandWordsMax = 8_193;
 export const connectionsPerNode = 2;
 /** Time between two lines about the progress. */
 export const progressMs = 5_000;
+/** These lines show only so much of a key. */
+export const shownKeyBytes = 1_024;
 /** Time between two looks for the order to take over. */
 export const cutOverPollMs = 500;
 /** Different problems that an import remembers, each with the number of keys. */
@@ -42,6 +55,8 @@ export const lagBytesMax = 1024 * 1024;
 export const pauseMs = 600_000;
 /** Keys that are compared in each database. */
 export const samplesPerDatabase = 200;
+/** They come from so many random positions of SCAN. */
+export const samplePositions = 20;
 /** Keys that expire earlier are not compared. It is longer than the difference between two clocks. */
 export const comparedLifetimeMs = 10_000;
 /** Keys that are read together, such as a page of SCAN. Their values are in memory at once. */

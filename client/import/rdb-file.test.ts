@@ -31,7 +31,7 @@ async function readAll(data: Buffer, chunkBytes = 65_536): Promise<Map<string, s
       const value = found.get(name(database, key));
       found.set(name(database, key), `${value} ${expireAtMs}`);
     },
-    onRefusedKey: (key, reason) => found.set(key.toString(), reason),
+    onRefusedKey: ({ key }, reason) => void found.set(key.toString(), reason),
     onRefusedData: (what) => found.set(what, ''),
   });
   return found;

@@ -18,8 +18,8 @@ export interface RdbHandler {
   onPart(part: KeyPart): Promise<void> | void;
   /** Called after the last part of a key. */
   onKey(key: RdbKey): void;
-  /** Called for a key that r_db can't store. `reason` has the form "a string is longer than 64 MiB". */
-  onRefusedKey(key: Buffer, reason: string): void;
+  /** Called for a key that r_db can't store, possibly after some parts. `reason` has the form "a string is longer than 64 MiB". */
+  onRefusedKey(key: RdbKey, reason: string): Promise<void> | void;
   /** Called for data outside of keys that r_db can't store, such as functions. */
   onRefusedData(what: string): void;
 }
@@ -106,7 +106,7 @@ export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<
           handler.onPart({ ...part, ...common }),
         );
         if (refused === undefined) handler.onKey(common);
-        else handler.onRefusedKey(key, refused.reason);
+        else await handler.onRefusedKey(common, refused.reason);
         expireAtMs = undefined;
       }
     }

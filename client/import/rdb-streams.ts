@@ -3,7 +3,7 @@ import type { ByteReader } from './byte-reader.ts';
 import { Crc64 } from './crc64.ts';
 import { streamFieldBytesMax, streamGroupsBytesMax, wholeStreamBytesMax } from './limits.ts';
 import { entriesOfNode, formatId, idBytes, type StreamNode } from './rdb-stream-entries.ts';
-import { readInteger, readLength, readString } from './rdb-strings.ts';
+import { readElement, readInteger, readLength, readString, skippedElement } from './rdb-strings.ts';
 import type { EmitPart, RefusedValue } from './rdb-values.ts';
 import type { GroupState, PendingEntry, StreamState } from './stream-state.ts';
 
@@ -34,7 +34,7 @@ export async function readStream(
   let reason: string | undefined;
   reader.startRecording();
   const isLong = await readNodes(reader, async (entry) => {
-    if (entry.elements.some(({ length }) => length > streamFieldBytesMax)) {
+    if (entry.elements.some((one) => one === skippedElement || one.length > streamFieldBytesMax)) {
       reason = 'an entry of a stream is longer than 1 MiB';
     }
     if (reason === undefined) await emit(entry);
@@ -57,10 +57,7 @@ export async function readStream(
     recorded.push(bytes);
   }
   if (version >= 4) await skipProducers(reader);
-  if (reason !== undefined) {
-    if (isLong) await emit({ type: 'stream', elements: [], piece: 'removal' });
-    return { reason };
-  }
+  if (reason !== undefined) return { reason };
   if (isLong) await emit({ type: 'stream', elements: [], piece: { ...head, groups } });
   else {
     const value = Buffer.concat(recorded.filter((part) => part !== undefined));
@@ -86,7 +83,11 @@ async function readNodes(reader: ByteReader, emit: EmitPart): Promise<boolean> {
   const waiting: StreamNode[] = [];
   let bytes = 0;
   for (let left = await readLength(reader); left > 0; left--) {
-    const node = { base: await readString(reader), pack: await readString(reader) };
+    const node = { base: await readString(reader), pack: await readElement(reader) };
+    if (node.pack === skippedElement) {
+      await emit({ type: 'stream', elements: [skippedElement], piece: 'entry' });
+      continue;
+    }
     // Without copies, each node would keep another version of the growing recording in memory.
     waiting.push({ base: Buffer.from(node.base), pack: Buffer.from(node.pack) });
     if (bytes <= wholeStreamBytesMax) bytes += measureNode(node);

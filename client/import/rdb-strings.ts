@@ -51,7 +51,16 @@ export async function readLongString(reader: ByteReader): Promise<Buffer | numbe
   }
 }
 
-/** Reads a string inside of a collection. Throws FormatError if it is too long. */
+/** This object replaces an element above `stringBytesMax`. */
+export const skippedElement: Buffer = Buffer.alloc(0);
+
+/** Reads a string inside of a collection. Returns `skippedElement` if it is too long. */
+export async function readElement(reader: ByteReader): Promise<Buffer> {
+  const string = await readLongString(reader);
+  return typeof string === 'number' ? skippedElement : string;
+}
+
+/** Reads a string that can't be skipped, such as a name. Throws FormatError if it is too long. */
 export async function readString(reader: ByteReader): Promise<Buffer> {
   const string = await readLongString(reader);
   if (typeof string !== 'number') return string;

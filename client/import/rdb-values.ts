@@ -8,7 +8,7 @@ import { partBytes, partElementsMax } from './limits.ts';
 import { readIntegerSet, readListpack, readZiplist, readZipmap } from './packed-elements.ts';
 import { skipModuleValue } from './rdb-modules.ts';
 import { readStream, streamVersions } from './rdb-streams.ts';
-import { readLength, readLongString, readString } from './rdb-strings.ts';
+import { readElement, readLength, readLongString, skippedElement } from './rdb-strings.ts';
 import { shortParts } from './short-parts.ts';
 import type { StreamState } from './stream-state.ts';
 
@@ -24,9 +24,9 @@ export interface ValuePart {
   readonly elements: readonly Buffer[];
   /**
    * A long stream has a part for each entry, whose elements are its ID, fields and values.
-   * The last part has the state of the stream, or removes a stream that is refused.
+   * The last part has the state of the stream.
    */
-  readonly piece?: 'entry' | StreamState | 'removal';
+  readonly piece?: 'entry' | StreamState;
   /** Unix times in milliseconds at which fields of a hash expire, by their position in `elements`. */
   readonly fieldExpiries?: ReadonlyMap<number, number>;
 }
@@ -52,21 +52,21 @@ interface Encoding {
 }
 
 const text: Encoding['read'] = async (reader, elements) => {
-  elements.push(await readString(reader));
+  elements.push(await readElement(reader));
 };
 
 const pair: Encoding['read'] = async (reader, elements) => {
-  elements.push(await readString(reader), await readString(reader));
+  elements.push(await readElement(reader), await readElement(reader));
 };
 
 const scored: Encoding['read'] = async (reader, elements) => {
-  const member = await readString(reader);
+  const member = await readElement(reader);
   elements.push(member, scoreText((await reader.read(8)).readDoubleLE()));
 };
 
 /** Before Redis 4, scores are texts with their length. Three lengths are special numbers. */
 const scoredAsText: Encoding['read'] = async (reader, elements) => {
-  const member = await readString(reader);
+  const member = await readElement(reader);
   const length = (await reader.read(1)).readUInt8();
   if (length === 253) throw new FormatError('a score is not a number');
   if (length === 254) elements.push(member, scoreText(Number.POSITIVE_INFINITY));
@@ -77,7 +77,8 @@ const scoredAsText: Encoding['read'] = async (reader, elements) => {
 const packed =
   (unpack: (packed: Buffer) => Buffer[]): Encoding['read'] =>
   async (reader, elements) => {
-    for (const element of unpack(await readString(reader))) elements.push(element);
+    const pack = await readElement(reader);
+    for (const element of pack === skippedElement ? [pack] : unpack(pack)) elements.push(element);
   };
 
 /** A node of a long list contains a single element (1) or a listpack (2). */
@@ -119,13 +120,18 @@ export async function readValue(
     await emit({ type: 'string', elements: [value] });
     return undefined;
   }
+  let refused: RefusedValue | undefined;
   const emitShort: EmitPart = async (part) => {
+    if (part.elements.includes(skippedElement)) {
+      refused = { reason: 'an element is longer than 64 MiB' };
+    }
+    if (refused !== undefined) return;
     for (const short of shortParts(part)) await emit(short);
   };
   const encoding = encodings[rdbType];
   if (encoding !== undefined) {
     await readCollection(reader, encoding, emitShort);
-    return undefined;
+    return refused;
   }
   const readHash = (isValkey ? valkeyHashes : redisHashes)[rdbType];
   if (readHash !== undefined) await readHash(reader, emitShort);
@@ -136,7 +142,7 @@ export async function readValue(
   } else {
     throw new FormatError(`a value has the type ${rdbType}, which this version doesn't know`);
   }
-  return undefined;
+  return refused;
 }
 
 async function readCollection(

@@ -12,7 +12,7 @@ const oneKey = new Set(
     'INCR DECR INCRBY DECRBY INCRBYFLOAT HSET HMSET HSETNX HDEL HINCRBY HINCRBYFLOAT',
     'SADD SREM LPUSH RPUSH LPUSHX RPUSHX LPOP RPOP LSET LINSERT LREM LTRIM',
     'ZADD ZINCRBY ZREM ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX ZPOPMIN ZPOPMAX',
-    'XADD XDEL XTRIM XSETID XACK XCLAIM XDELEX XACKDEL',
+    'XDEL XSETID XACK XCLAIM XDELEX XACKDEL',
     'EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST',
   ].flatMap((names) => names.split(' ')),
 );
@@ -56,8 +56,12 @@ export type Execution =
   | { readonly kind: 'select'; readonly database: number }
   /** It deletes all keys, of a database or of all. */
   | { readonly kind: 'flush' }
-  /** The cluster can execute it as it is. */
-  | { readonly kind: 'execute'; readonly keys: readonly Buffer[] }
+  /** The cluster can execute it as it is, or with the other `words`. */
+  | {
+      readonly kind: 'execute';
+      readonly keys: readonly Buffer[];
+      readonly words?: readonly Buffer[];
+    }
   /** It can write a key in another database. The source must send the changed keys again. */
   | {
       readonly kind: 'transfer';
@@ -84,9 +88,7 @@ export function planExecution(words: readonly Buffer[], database: number): Execu
     const target = at < 0 ? database : Number(options[at + 1]);
     return { kind: 'transfer', changed: [{ database: target, key: second }] };
   }
-  if ((command === 'XADD' || command === 'XTRIM') && hasUnknownOption(words)) {
-    return { kind: 'copy' };
-  }
+  if (command === 'XADD' || command === 'XTRIM') return planTrimming(words);
   if (oneKey.has(command)) return { kind: 'execute', keys: [first] };
   if (manyKeys.has(command)) return { kind: 'execute', keys: words.slice(1) };
   if (command === 'XGROUP' && second !== undefined) return { kind: 'execute', keys: [second] };
@@ -100,16 +102,19 @@ export function planExecution(words: readonly Buffer[], database: number): Execu
   return isTogether ? { kind: 'execute', keys: [first, second] } : { kind: 'copy' };
 }
 
-/** Whether XADD or XTRIM has an option that the cluster refuses, such as ACKED or IDMP. */
-function hasUnknownOption(words: readonly Buffer[]): boolean {
+/** Plans XADD or XTRIM. The cluster refuses some of their options, such as ACKED or IDMP. */
+function planTrimming(words: readonly Buffer[]): Execution {
   const wordAt = (index: number): string => words[index]?.toString().toUpperCase() ?? '';
   for (let index = 2; ; index++) {
     const word = wordAt(index);
-    if (['MAXLEN', 'MINID', 'LIMIT'].includes(word)) {
+    // The source sends the exact result of `~`, but keeps LIMIT, which only replicas accept without `~`.
+    if (word === 'LIMIT') return planTrimming(words.toSpliced(index, 2));
+    if (['MAXLEN', 'MINID'].includes(word)) {
       index += ['=', '~'].includes(wordAt(index + 1)) ? 2 : 1;
     } else if (word !== 'NOMKSTREAM') {
       // The ID of XADD ends the options, and it begins with no letter.
-      return /^[A-Z]/.test(word);
+      if (/^[A-Z]/.test(word)) return { kind: 'copy' };
+      return { kind: 'execute', keys: words.slice(1, 2), words };
     }
   }
 }

@@ -3,8 +3,10 @@ import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts
 import { ReplyError } from '../redis/reply-parser.ts';
 import { connectSource } from './connect-source.ts';
 import type { FollowOptions } from './follow-server.ts';
+import { wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
-import { scannedKeys } from './limits.ts';
+import { nameOf } from './key-names.ts';
+import { databases, scannedKeys } from './limits.ts';
 import { decodeKey, expiryOf, type SourceKey } from './source-keys.ts';
 
 /** Resolves when the cluster has all keys. Changes during the copy can be missing. */
@@ -62,7 +64,11 @@ async function writeKey(
   database: number,
   { key, parts, refused }: SourceKey,
 ): Promise<void> {
-  if (refused !== undefined) report.addProblem(refused, key);
+  const reason = database < databases ? refused : wrongDatabase;
+  if (reason !== undefined) {
+    report.addMissingKey(nameOf(database, key), reason);
+    return await writer.removeKey(database, key);
+  }
   if (parts.length === 0) return;
   // SCAN can return a key twice.
   const commands = parts.flatMap((part, index) => commandsOf(part, index === 0));

@@ -6,19 +6,19 @@ import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { ImportReport } from './import-report.ts';
-import { serveProgress, waitForOrder } from './serve-progress.ts';
+import { readOrders, serveProgress } from './serve-progress.ts';
 
 describe('the progress of an import', () => {
   it('is served without the names of servers', async () => {
     const report = new ImportReport();
     await using server = await serveProgress(report, 0);
     const read = async () => (await fetch(`http://127.0.0.1:${server.port}/`)).json();
-    expect(await read()).to.deep.equal({ phase: 'Copying', keys: 0, comparedKeys: 0 });
+    expect(await read()).to.deep.equal({ phase: 'Copying', keys: 0, missing: 0, comparedKeys: 0 });
     report.keys = 5;
     for (const lagBytes of [3, 4]) {
       Object.assign(report.addSource('old-redis:6379'), { phase: 'following', lagBytes });
     }
-    const expected = { phase: 'Following', keys: 5, lagBytes: 7, comparedKeys: 0 };
+    const expected = { phase: 'Following', keys: 5, missing: 0, lagBytes: 7, comparedKeys: 0 };
     expect(await read()).to.deep.equal(expected);
   });
 
@@ -33,13 +33,12 @@ describe('the progress of an import', () => {
     const folder = mkdtempSync(join(tmpdir(), 'rdb-order-'));
     const file = join(folder, 'cut-over');
     const ended = new AbortController();
-    const order = waitForOrder(file, ended.signal);
+    const orders = readOrders(file, ended.signal);
+    expect((await orders.next()).value).to.equal('');
     writeFileSync(file, 'true');
-    await order;
-    writeFileSync(file, '');
-    const second = waitForOrder(file, ended.signal).catch((error: Error) => error.name);
+    expect((await orders.next()).value).to.equal('true');
     ended.abort();
-    expect(await second).to.equal('AbortError');
+    expect((await orders.next()).done).to.equal(true);
     rmSync(folder, { recursive: true });
   });
 });

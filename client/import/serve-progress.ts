@@ -6,15 +6,17 @@ import type { ImportReport } from './import-report.ts';
 import { cutOverPollMs, progressConnectionMs } from './limits.ts';
 
 /** The operator shows it in the status of an RDbImport. It names no servers and no keys. */
-export function summarizeProgress({ keys, sources }: ImportReport) {
+export function summarizeProgress({ keys, sources, problems }: ImportReport) {
   const phases = sources.map(({ phase }) => phase);
   const isCopying = phases.length === 0 || phases.includes('copying');
-  const phase = phases.includes('following') ? 'Following' : 'TakingOver';
+  const following = problems.length > 0 ? 'DataMissing' : 'Following';
+  const phase = phases.includes('following') ? following : 'TakingOver';
   const sum = (values: readonly number[]) => values.reduce((all, one) => all + one, 0);
   const lags = sources.flatMap(({ lagBytes }) => lagBytes ?? []);
   return {
     phase: isCopying ? 'Copying' : phase,
     keys,
+    missing: sum(problems.map(({ count }) => count)),
     ...(lags.length === 0 ? {} : { lagBytes: sum(lags) }),
     comparedKeys: sum(sources.map(({ comparedKeys }) => comparedKeys)),
   };
@@ -53,11 +55,10 @@ function progressPage(report: ImportReport): string {
   return ['HTTP/1.1 200 OK', ...headers, 'connection: close', '', body].join('\r\n');
 }
 
-/** Resolves when the file contains `true`. It can be missing before. */
-export async function waitForOrder(file: string, signal: AbortSignal): Promise<void> {
-  for (;;) {
-    const content = await readFile(file, 'utf8').catch(() => '');
-    if (content.trim() === 'true') return;
-    await wait(cutOverPollMs, undefined, { signal });
+/** Yields the content of the file again and again, until the signal ends that. The file can be missing. */
+export async function* readOrders(file: string, signal: AbortSignal): AsyncGenerator<string> {
+  while (!signal.aborted) {
+    yield (await readFile(file, 'utf8').catch(() => '')).trim();
+    await wait(cutOverPollMs, undefined, { signal }).catch(() => undefined);
   }
 }

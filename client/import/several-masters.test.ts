@@ -32,7 +32,11 @@ describe('an import of several masters', function () {
         return `*3\r\n:0\r\n:1\r\n*2\r\n${bulk(hostname)}:${port}\r\n`;
       });
     const answers = (): Readonly<Record<string, string>> => ({
-      ...{ DUMP: dumpOf(text), PTTL: `:${lifetimeMs}\r\n`, RANDOMKEY: bulk('key') },
+      ...{
+        DUMP: dumpOf(text),
+        PTTL: `:${lifetimeMs}\r\n`,
+        SCAN: `*2\r\n+0\r\n*1\r\n${bulk('key')}`,
+      },
       CLUSTER: `*${masters.length}\r\n${slots().join('')}`,
     });
     const answer = ([name = '', section]: readonly string[]): string | undefined =>
@@ -56,6 +60,7 @@ describe('an import of several masters', function () {
     };
     const writer = {
       ...{ write: async () => undefined, settle: async () => undefined },
+      valueBytesMax: 1024,
       connectAgain: () => RedisConnection.open(open(target), { timeoutMs: 10_000, signal }),
     } as unknown as ClusterWriter;
     const options = { writer, report: new ImportReport(), replaces: false, timeoutMs: 10_000 };

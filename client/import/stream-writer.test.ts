@@ -43,7 +43,7 @@ describe('commands of a live source', () => {
         },
       },
       report: new ImportReport(),
-      ...{ expiring: new ExpiringKeys(), replaces: false, ...options },
+      ...{ expiring: new ExpiringKeys(), replaces: false, valueBytesMax: 1024, ...options },
     });
     for (const [offset, command] of commands) {
       isLate = offset <= lateUntil;
@@ -136,5 +136,29 @@ describe('commands of a live source', () => {
   it('lead to a new copy if they have more arguments than the cluster accepts', async () => {
     const sent = await apply(0, [[100, `SADD set${' member'.repeat(8_192)}`]]);
     expect(sent.map((command) => command.slice(0, 7))).to.deep.equal(['DEL set', 'SET set']);
+  });
+
+  it('trim a stream without the LIMIT that only replicas accept', async () => {
+    const sent = await apply(0, [
+      [100, 'XADD q MAXLEN = 1 LIMIT 9 5-0 LIMIT 1'],
+      [200, 'XTRIM q limit 9 MINID = 3-0'],
+    ]);
+    expect(sent).to.deep.equal(['XADD q MAXLEN = 1 5-0 LIMIT 1', 'XTRIM q MINID = 3-0']);
+  });
+
+  it('do not lead to a copy at each change of a missing key', async () => {
+    const report = new ImportReport();
+    for (const name of ['0:session', '0:other']) report.addMissingKey(name, 'too long');
+    expect(
+      await apply(
+        0,
+        [
+          [100, first],
+          [600, 'INCR other'],
+        ],
+        { report },
+      ),
+    ).to.deep.equal(copy);
+    expect([...report.missing.keys()]).to.deep.equal(['0:other']);
   });
 });

@@ -4,23 +4,33 @@
  * A command only has the right effect if it finds its keys as it found them at the source. In any doubt,
  * all its keys are *stale*, and the source sends them again. These are the reasons for doubt:
  *
- * - The cluster can't execute the command.
+ * - The cluster can't execute the command, or refuses it.
  * - A key or a field can have expired, because the cluster executes the command later than the source.
  * - A key can have a value from before the import.
  * - Another key of the command is stale, or has a newer copy.
  *
  * A copy is newer than the command. So further commands about the key are left out until the stream
  * reaches the moment of the copy.
+ *
+ * If the cluster refuses a copy, the key is deleted and reported as *missing*. No command runs on it.
  */
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { Words } from '../redis/command-buffer.ts';
-import type { RedisConnection } from '../redis/redis-connection.ts';
+import type { OnReply, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
-import type { ImportReport } from './import-report.ts';
+import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
-import { expiryMarginMs, rememberedKeysMax, scannedKeys } from './limits.ts';
+import { nameOf, parseName } from './key-names.ts';
+import {
+  databases,
+  expiryMarginMs,
+  missingRetryMs,
+  rememberedKeysMax,
+  scannedKeys,
+} from './limits.ts';
+import { refusalIn, refuseLongCommand } from './refused-commands.ts';
 import { canSetExpiry, overwritesKeys, planExecution, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
 import { keysOf, readKeyAndOffset } from './source-keys.ts';
@@ -34,6 +44,8 @@ export interface StreamWriterOptions {
   readonly expiring: ExpiringKeys;
   /** The cluster can have keys from before the import. */
   readonly replaces: boolean;
+  /** The longest value that the cluster accepts. */
+  readonly valueBytesMax: number;
   /** Default: `rememberedKeysMax`. */
   readonly keysMax?: number;
 }
@@ -45,7 +57,13 @@ export class StreamWriter {
   readonly #copied = new Map<string, number>();
   /** Up to this position, any key can have a newer copy that `#copied` has dropped. */
   #forgottenUntil = -1;
+  /** Missing keys that have changed, so they might fit now. They wait for `#retryAtMs`. */
+  readonly #postponed = new Set<string>();
+  #retryAtMs = 0;
+  #retries = true;
+  /** The database of the source's commands, and that of the connection to the cluster. */
   #database = 0;
+  #selected = 0;
   #failure: RdbError | undefined;
   /** The cluster has all commands of the source up to this position. */
   applied = 0;
@@ -58,7 +76,7 @@ export class StreamWriter {
 
   /**
    * Resolves when the cluster has the effects of the commands. Calls must not overlap. Rejects if the
-   * cluster or a connection has failed, or if the cluster refuses a command.
+   * cluster or a connection has failed.
    */
   async apply(commands: readonly ReplicatedCommand[]): Promise<void> {
     const { cluster } = this.#options;
@@ -68,15 +86,25 @@ export class StreamWriter {
     }
     // Only the replies show all stale keys.
     await this.#waitForReplies();
+    const isRetry =
+      this.#retries &&
+      commands.length > 0 &&
+      this.#postponed.size > 0 &&
+      performance.now() >= this.#retryAtMs;
+    if (isRetry) for (const name of this.#postponed) this.#stale.add(name);
     const stale = [...this.#stale];
     this.#stale.clear();
     for (let index = 0; index < stale.length; index += scannedKeys) {
-      if (cluster.isFull) await cluster.room();
       await Promise.all(stale.slice(index, index + scannedKeys).map((name) => this.#copyKey(name)));
     }
-    await this.#waitForReplies();
     this.applied = commands.at(-1)?.offset ?? this.applied;
+    if (isRetry) this.#retryAtMs = performance.now() + missingRetryMs;
     this.#forgetCopies();
+  }
+
+  /** From now on, only writes of the source lead to copies. So others can use the connections during its pause. */
+  endRetries(): void {
+    this.#retries = false;
   }
 
   async #applyCommand(command: ReplicatedCommand): Promise<void> {
@@ -87,6 +115,8 @@ export class StreamWriter {
         return;
       case 'select':
         this.#database = execution.database;
+        if (this.#database >= databases) return;
+        this.#selected = this.#database;
         return this.#send(words);
       case 'flush':
         if (this.#options.replaces) {
@@ -98,9 +128,11 @@ export class StreamWriter {
         for (const name of this.#copied.keys()) {
           if (this.#hasInCopy(name, offset)) this.#stale.add(name);
         }
+        for (const name of this.#options.report.missing.keys()) this.#stale.add(name);
+        if (this.#database >= databases && /^FLUSHDB$/i.test(String(words[0]))) return;
         return this.#send(words);
       case 'execute':
-        return this.#repeatCommand(command, execution.keys);
+        return this.#repeatCommand({ offset, words: execution.words ?? words }, execution.keys);
       case 'transfer':
         return this.#markStale(
           execution.changed.map(({ database, key }) => nameOf(database, key)),
@@ -115,17 +147,20 @@ export class StreamWriter {
 
   #repeatCommand(command: ReplicatedCommand, keys: readonly Buffer[]): void {
     const { words, offset } = command;
-    const { expiring, replaces } = this.#options;
+    const { expiring, replaces, report } = this.#options;
     const names = this.#namesOf(keys);
     const overwrites = overwritesKeys(words);
     const isUnknown = (name: string): boolean =>
-      this.#stale.has(name) || (replaces && !overwrites && !this.#copied.has(name));
+      this.#stale.has(name) ||
+      report.canBeMissing(name) ||
+      (replaces && !overwrites && !this.#copied.has(name));
     if (
+      this.#database >= databases ||
       offset <= this.#forgottenUntil ||
       names.some((name) => isUnknown(name) || this.#hasInCopy(name, offset)) ||
       (usesFields(words) && keys.some((key) => expiring.withFields.canHave(key)))
     ) {
-      this.#markStale(names, offset);
+      this.#markStale(names, offset, overwrites);
       return;
     }
     const checked = overwrites ? [] : keys.filter((key) => expiring.all.canHave(key));
@@ -134,35 +169,39 @@ export class StreamWriter {
     this.#sendChecked(command, names, checked);
   }
 
-  /** Sends a command. Its keys become stale unless all of `checked` have lived until its reply. */
+  /** Sends a command. Its keys become stale unless it succeeds, and all of `checked` have lived until its reply. */
   #sendChecked(
     { words, offset }: ReplicatedCommand,
     names: readonly string[],
     checked: readonly Buffer[],
   ): void {
-    const { cluster } = this.#options;
     const sentMs = performance.now();
     let lifetimeMs = Number.POSITIVE_INFINITY;
     for (const key of checked) {
-      cluster.send(['PTTL', key], (reply) => {
+      this.#send(['PTTL', key], (reply) => {
         // A missing key has -2, and an error proves no lifetime either.
         if (reply === -1) return;
         lifetimeMs = Math.min(lifetimeMs, reply instanceof Error ? 0 : Number(reply));
       });
     }
-    cluster.send(words, (reply) => {
+    this.#send(words, (reply) => {
+      const isRefused = refusalIn(reply) !== undefined;
       const isInDoubt =
+        isRefused ||
         lifetimeMs < performance.now() - sentMs + expiryMarginMs ||
         names.some((name) => this.#stale.has(name));
       if (isInDoubt) this.#markStale(names, offset);
-      if (!isInDoubt || !isAboutValue(reply)) this.#judgeReply(words, reply);
+      if (!isRefused) this.#judgeReply(words, reply);
     });
   }
 
-  #markStale(names: readonly string[], offset: number): void {
+  #markStale(names: readonly string[], offset: number, overwrites = false): void {
     if (names.every((name) => this.#hasInCopy(name, offset))) return;
     // Copies of the same moment let the next commands run again.
-    for (const name of names) this.#stale.add(name);
+    for (const name of names) {
+      const waits = !overwrites && this.#options.report.missing.has(name);
+      (waits ? this.#postponed : this.#stale).add(name);
+    }
   }
 
   /** Whether the last copy of the key contains the command at this position. */
@@ -174,8 +213,10 @@ export class StreamWriter {
     return keys.map((key) => nameOf(this.#database, key));
   }
 
-  #send(words: Words): void {
-    this.#options.cluster.send(words, (reply) => this.#judgeReply(words, reply));
+  #send(words: Words, onReply: OnReply = (reply) => this.#judgeReply(words, reply)): void {
+    const refusal = refuseLongCommand(words, this.#options.valueBytesMax);
+    if (refusal === undefined) this.#options.cluster.send(words, onReply);
+    else onReply(refusal);
   }
 
   #judgeReply([name = '', key = '']: Words, reply: Reply | RdbError): void {
@@ -213,20 +254,41 @@ export class StreamWriter {
 
   async #copyKey(name: string): Promise<void> {
     const { source, report, expiring } = this.#options;
-    const database = Number.parseInt(name, 10);
-    const key = Buffer.from(name.slice(name.indexOf(':') + 1), 'latin1');
+    const { database, key } = parseName(name);
     const { parts, refused, offset } = await readKeyAndOffset(source, database, key);
-    if (refused !== undefined) report.addProblem(refused, key);
-    if (database !== this.#database) this.#send(['SELECT', database]);
-    this.#send(['DEL', key]);
-    for (const part of parts) {
-      expiring.notePart(part);
-      for (const words of commandsOf(part, false)) this.#send(words);
-    }
-    if (database !== this.#database) this.#send(['SELECT', this.#database]);
+    for (const part of parts) expiring.notePart(part);
+    let reason = refused;
+    if (database < databases) {
+      const refusal = await this.#replaceKey(
+        name,
+        parts.flatMap((part) => commandsOf(part, false)),
+      );
+      if (refusal !== undefined) await this.#replaceKey(name, []);
+      if (parts.length > 0) reason = refusal;
+    } else if (parts.length > 0) reason = wrongDatabase;
+    if (reason === undefined) report.missing.delete(name);
+    else report.addMissingKey(name, reason);
+    this.#postponed.delete(name);
     // The oldest copy stays the first one.
     this.#copied.delete(name);
     this.#copied.set(name, offset);
+  }
+
+  /** Deletes a key and executes the commands. Returns the reason of the first refusal. */
+  async #replaceKey(name: string, commands: readonly Words[]): Promise<string | undefined> {
+    const { database, key } = parseName(name);
+    let first: string | undefined;
+    if (database !== this.#selected) this.#send(['SELECT', database]);
+    for (const words of [['DEL', key], ...commands]) {
+      this.#send(words, (reply) => {
+        const reason = refusalIn(reply);
+        if (reason === undefined) this.#judgeReply(words, reply);
+        first ??= reason;
+      });
+    }
+    if (database !== this.#selected) this.#send(['SELECT', this.#selected]);
+    await this.#waitForReplies();
+    return first;
   }
 
   /** With `replaces`, old copies stay, because they show that the earlier value of a key is gone. */
@@ -239,9 +301,3 @@ export class StreamWriter {
     }
   }
 }
-
-const nameOf = (database: number, key: Buffer): string => `${database}:${key.toString('latin1')}`;
-
-/** Whether a wrong value can cause this error. Other errors concern the cluster. */
-const isAboutValue = (reply: Reply | RdbError): boolean =>
-  reply instanceof ReplyError && /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP) /.test(reply.message);

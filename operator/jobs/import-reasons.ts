@@ -4,14 +4,16 @@ import type { Reason } from '../condition-reasons.ts';
 
 const nothing = '';
 
-export const importConditions = { Imported: 'The cluster has all data of the source.' } as const;
+export const importConditions = {
+  Imported: 'The cluster has all data of the source, except what spec.acceptMissing leaves out.',
+} as const;
 
 export const importReasons = {
   Imported: {
     ImportComplete: {
       status: true,
       meaning:
-        'The cluster has all data. A live server accepts no writes for ten minutes, so connect all clients to the cluster now. Sentinels can end this pause by a failover.',
+        'The cluster has all data, unless spec.acceptMissing is set. A live server accepts no writes for ten minutes, so connect all clients to the cluster now. Sentinels can end this pause by a failover.',
       action: nothing,
     },
     Waiting: {
@@ -35,6 +37,12 @@ export const importReasons = {
       meaning: 'The cluster has all keys, and gets each change of the source.',
       action: 'Set spec.cutOver to true when the cluster should take over.',
     },
+    DataMissing: {
+      status: false,
+      meaning:
+        'The import follows the source, but the cluster can not store some data. The log of the Job has the reasons. The cut-over waits, unless spec.acceptMissing is true.',
+      action: 'Delete or shorten these keys at the source, or set spec.acceptMissing to true.',
+    },
     TakingOver: {
       status: false,
       meaning: 'The source accepts no writes, and the cluster gets the last ones.',
@@ -55,7 +63,7 @@ export const importReasons = {
 } as const satisfies Record<keyof typeof importConditions, Record<string, Reason>>;
 
 export const importEvents = {
-  ImportComplete: 'The cluster has all data of the source.',
+  ImportComplete: 'The cluster has the data of the source.',
   ImportFailed: 'An import has failed. The message has the reason.',
 } as const;
 

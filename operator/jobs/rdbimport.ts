@@ -22,10 +22,12 @@ export interface RDbImportSpec {
   readonly server?: SecretEntry;
   readonly file?: { readonly claimName: string; readonly path: string };
   readonly cutOver: boolean;
+  readonly acceptMissing?: boolean;
 }
 
 export interface ImportProgress {
   readonly keys?: number;
+  readonly missing?: number;
   readonly lagBytes?: number;
   readonly comparedKeys?: number;
 }
@@ -46,11 +48,13 @@ export const importSpecFields = {
   server: secretEntryFields,
   file: { claimName: true, path: true } satisfies Fields<NonNullable<RDbImportSpec['file']>>,
   cutOver: true,
+  acceptMissing: true,
 } as const satisfies Fields<RDbImportSpec>;
 
 export const importStatusFields = {
   observedGeneration: true,
   keys: true,
+  missing: true,
   lagBytes: true,
   comparedKeys: true,
   job: true,

@@ -138,4 +138,21 @@ describe('imports', () => {
       expect(statusOf().keys).to.equal(7);
     });
   }
+
+  it('show missing data, and pass its acceptance to the pod', async () => {
+    world.create();
+    world.createImport({ server, cutOver: true });
+    await world.settle();
+    setPodAddress();
+    world.importProgress = JSON.stringify({ phase: 'DataMissing', missing: 2 });
+    await world.settle();
+    expect([conditionOf()?.reason, statusOf().missing]).to.deep.equal(['DataMissing', 2]);
+    world.edit(RDbImport, 'takeover', (one) => ({
+      ...one,
+      spec: { ...one.spec, acceptMissing: true },
+    }));
+    await world.settle();
+    const pod = world.get(Pod, 'takeover-import-abcde');
+    expect(annotationOf(pod, annotations.cutOver)).to.equal('accept-missing');
+  });
 });

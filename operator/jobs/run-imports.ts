@@ -93,8 +93,8 @@ const orderOf = ({ metadata }: RDbImport): string =>
   `${metadata.creationTimestamp} ${metadata.name}`;
 
 const progressOf = ({ status = {} }: RDbImport): ImportProgress => {
-  const { keys, lagBytes, comparedKeys } = status;
-  return JSON.parse(JSON.stringify({ keys, lagBytes, comparedKeys }));
+  const { keys, missing, lagBytes, comparedKeys } = status;
+  return JSON.parse(JSON.stringify({ keys, missing, lagBytes, comparedKeys }));
 };
 
 async function startImport(
@@ -156,7 +156,7 @@ async function judgeJob(
   if (fault !== undefined) {
     return { ...judged, imported: importCondition('Imported', 'CannotStart', fault) };
   }
-  if (source.spec.cutOver) await orderCutOver(tools, state.pod);
+  if (source.spec.cutOver) await orderCutOver(tools, source, state.pod);
   requestRecheck(findings, limits.importProgressMs);
   const address = state.pod?.status?.podIP;
   const answer = parseProgress(address && (await tools.fetchImportProgress(address)));
@@ -164,14 +164,19 @@ async function judgeJob(
   return { ...judged, ...answer?.progress, imported: importCondition('Imported', phase) };
 }
 
-async function orderCutOver(tools: Tools, pod: KubernetesObject | undefined): Promise<void> {
-  if (pod === undefined || annotationOf(pod, annotations.cutOver) === 'true') return;
-  const texts = { ...pod.metadata.annotations, [annotations.cutOver]: 'true' };
+async function orderCutOver(
+  tools: Tools,
+  { spec }: RDbImport,
+  pod: KubernetesObject | undefined,
+): Promise<void> {
+  const order = spec.acceptMissing ? 'accept-missing' : 'true';
+  if (pod === undefined || annotationOf(pod, annotations.cutOver) === order) return;
+  const texts = { ...pod.metadata.annotations, [annotations.cutOver]: order };
   const metadata = { ...pod.metadata, annotations: texts };
   await tools.api.replace(resourceTypes.Pod, { ...pod, metadata });
 }
 
-const phases = ['Copying', 'Following', 'TakingOver'] as const;
+const phases = ['Copying', 'Following', 'DataMissing', 'TakingOver'] as const;
 
 const lastPhaseOf = ({ status }: RDbImport) =>
   phases.find((phase) => phase === status?.conditions?.[0]?.reason) ?? 'Copying';
@@ -180,7 +185,7 @@ const lastPhaseOf = ({ status }: RDbImport) =>
 function parseProgress(text: string | undefined) {
   try {
     const value = JSON.parse(text ?? '') as Readonly<Record<string, unknown>> | null;
-    const numbers = ['keys', 'lagBytes', 'comparedKeys'].flatMap((name) =>
+    const numbers = ['keys', 'missing', 'lagBytes', 'comparedKeys'].flatMap((name) =>
       Number.isSafeInteger(value?.[name]) ? [[name, value?.[name]] as const] : [],
     );
     const phase = phases.find((one) => one === value?.['phase']);

@@ -81,14 +81,14 @@ export class FakeSource implements AsyncDisposable {
           socket.write('+OK\r\n');
         } else if (name === 'EXEC') {
           isQueuing = false;
-          socket.write(`*${queued.length}\r\n${queued.splice(0).join('')}`);
+          socket.write(`*${queued.length}\r\n${queued.splice(0).join('')}`, 'latin1');
         } else if (isQueuing) {
           queued.push(this.#reply([name, ...more]));
           socket.write('+QUEUED\r\n');
         } else if (name === 'PSYNC' && this.#options.refusesReplicas) {
           socket.write("-ERR unknown command 'PSYNC'\r\n");
         } else if (name === 'PSYNC') this.#sendData(socket, Number(more[1]));
-        else if (more[0] !== 'ACK') socket.write(this.#reply([name, ...more]));
+        else if (more[0] !== 'ACK') socket.write(this.#reply([name, ...more]), 'latin1');
       }
     });
   }
@@ -115,6 +115,7 @@ export class FakeSource implements AsyncDisposable {
   #reply(words: readonly string[]): string {
     const [name, section] = words;
     const answer = this.#options.answer(words);
+    if (name === 'SCAN') return answer ?? '*2\r\n+0\r\n*0\r\n';
     if (name !== 'INFO' || answer !== undefined) return answer ?? '+OK\r\n';
     const offset = `master_repl_offset:${firstOffset + this.#stream.length}`;
     const text = section === 'replication' ? offset : section === 'keyspace' ? 'db0:keys=1' : '';
