@@ -161,6 +161,17 @@ describe('a backup', function () {
     }
   });
 
+  it('is refused if the store sends another file after the check', async () => {
+    const store = new FolderStore(folder);
+    const read = store.read.bind(store);
+    let reads = 0;
+    store.read = (name) =>
+      read(name.endsWith('shard-0') && ++reads > 1 ? `${backup}/shard-1` : name);
+    const openWriter = async () => expect.fail('the cluster was changed');
+    const failure = await restoreBackup({ store, backup, openWriter, signal }).catch(String);
+    expect(failure).to.contain('shard-0: it has changed');
+  });
+
   it('is refused as a whole if a file is damaged or missing', async () => {
     const store = new FolderStore(folder);
     const openWriter = async () => expect.fail('the cluster was changed');

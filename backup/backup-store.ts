@@ -3,6 +3,8 @@
 export interface BackupStore {
   /** How messages name it. */
   readonly name: string;
+  /** Reserves the name of a new backup, if the store can do that. Returns false if another backup has it. */
+  reserve?(backup: string): Promise<boolean>;
   /** Stores an object. It appears only when it is complete. */
   write(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
   /** Reads an object. Throws MissingObjectError if there is none. */

@@ -135,4 +135,12 @@ describe('a backup', () => {
     const newest = { backup: 'demo-2026-12-23T03-00-00Z', clusterId: 'first', keep: 1 };
     expect(await deleteOldBackups(store, newest)).to.deep.equal([]);
   });
+
+  it('gets its own name if another one begins in the same second', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    await using folder = await mkdtempDisposable(join(tmpdir(), 'rdb-store-'));
+    const store = new FolderStore(folder.path);
+    await Promise.all([1, 2].map(() => createBackup({ client, store, signal })));
+    expect(await store.list()).to.have.length(4);
+  }).timeout(20_000);
 });

@@ -12,7 +12,7 @@ import type { BackupStore } from './backup-store.ts';
 import { encrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
 import { attemptsMax, retryMs, shardsAtOnce } from './limits.ts';
-import { type Manifest, type ShardObject, writeManifest } from './manifest.ts';
+import { type Manifest, nameOfBackup, type ShardObject, writeManifest } from './manifest.ts';
 import { deleteIncompleteBackup } from './retention.ts';
 import { encodeShard } from './shard-file.ts';
 
@@ -33,23 +33,41 @@ export interface CreatedBackup {
 
 /** Returns the name of the backup. Throws BackupError or RdbError if it could not be completed. */
 export async function createBackup(options: BackupOptions): Promise<CreatedBackup> {
-  const { client, store, signal } = options;
-  const { cluster } = client.topology();
-  const startedAt = new Date().toISOString();
-  const name = `${cluster}-${startedAt.replace(/\.\d+/, '').replaceAll(':', '-')}`;
+  const { store, signal } = options;
+  let start: BackupStart | undefined;
   try {
-    return await writeBackup(options, { name, startedAt });
+    start = await reserveName(options);
+    return await writeBackup(options, start);
   } catch (error) {
     // A signal must end the program at once. If the store still fails, a later backup deletes the files.
-    if (!signal.aborted) await deleteIncompleteBackup(store, name).catch(() => undefined);
+    if (start !== undefined && !signal.aborted) {
+      await deleteIncompleteBackup(store, start.name).catch(() => undefined);
+    }
     if (!(error instanceof Error && 'syscall' in error)) throw error;
     throw new BackupError(`can't write to ${store.name}: ${error.message}`);
   }
 }
 
+interface BackupStart {
+  readonly name: string;
+  readonly startedAt: string;
+}
+
+/** Names contain whole seconds, so a backup waits for the next second if another one has its name. */
+async function reserveName({ client, store, signal }: BackupOptions): Promise<BackupStart> {
+  const { cluster } = client.topology();
+  for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+    const startedAt = new Date().toISOString();
+    const name = nameOfBackup({ cluster, startedAt });
+    if ((await store.reserve?.(name)) !== false) return { name, startedAt };
+    await delay(1000, signal);
+  }
+  throw new BackupError(`too many backups begin in ${store.name} now: try again later`);
+}
+
 async function writeBackup(
   options: BackupOptions,
-  { name, startedAt }: { readonly name: string; readonly startedAt: string },
+  { name, startedAt }: BackupStart,
 ): Promise<CreatedBackup> {
   const { client, store, key, signal } = options;
   const { cluster, clusterId, version } = client.topology();

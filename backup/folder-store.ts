@@ -14,6 +14,17 @@ export class FolderStore implements BackupStore {
     this.name = resolve(folder);
   }
 
+  async reserve(backup: string): Promise<boolean> {
+    await mkdir(this.name, { recursive: true });
+    try {
+      await mkdir(join(this.name, backup));
+      return true;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      return false;
+    }
+  }
+
   async write(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     const path = join(this.name, name);
     await mkdir(dirname(path), { recursive: true });

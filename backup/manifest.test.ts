@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { BackupStore } from './backup-store.ts';
-import { newestBackup } from './manifest.ts';
+import { type Manifest, newestBackup, readManifest, writeManifest } from './manifest.ts';
+import { MemoryStore } from './testing/memory-store.ts';
 
 describe('the newest backup', () => {
   const storeOf = (...backups: string[]): BackupStore => {
@@ -22,5 +23,16 @@ describe('the newest backup', () => {
       .that.matches(
         /several clusters \(demo, shop\): name one, such as shop-2026-12-24T04-00-00Z$/,
       );
+  });
+
+  it('is refused if it is an older encrypted one with a new name', async () => {
+    const store = new MemoryStore();
+    const place = { backup: 'demo-2026-12-24T03-00-00Z', key: Buffer.alloc(32) };
+    const startedAt = '2026-12-23T03:00:00.123Z';
+    const manifest = { format: 1, cluster: 'demo', startedAt, isEncrypted: true } as Manifest;
+    await writeManifest(store, { ...place, manifest });
+    expect(await readManifest(store, place).catch(String)).to.match(
+      /contains the backup demo-2026-12-23T03-00-00Z/,
+    );
   });
 });

@@ -38,6 +38,12 @@ export const manifestOf = (backup: string): string => `${backup}/${file}`;
 /** The name of the cluster, and the time of the backup in a fixed length. */
 const nameFormat = /^([^/]+)-(\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ)$/;
 
+export const nameOfBackup = ({
+  cluster,
+  startedAt,
+}: Pick<Manifest, 'cluster' | 'startedAt'>): string =>
+  `${cluster}-${startedAt.replace(/\.\d+/, '').replaceAll(':', '-')}`;
+
 const timeOf = (backup: string): string => nameFormat.exec(backup)?.[2] ?? '';
 
 /** Returns when the backup began, in milliseconds since 1970. */
@@ -106,6 +112,10 @@ export async function readManifest(
   }
   if (key !== undefined && !isEqual(sign(manifest, key), signature ?? '')) {
     throw refuse('the key is wrong, or somebody has changed the manifest');
+  }
+  // The signature doesn't cover the name of the folder, so an old backup could pose as the newest one.
+  if (key !== undefined && nameFormat.test(backup) && backup !== nameOfBackup(manifest)) {
+    throw refuse(`it contains the backup ${nameOfBackup(manifest)}: give its folder that name`);
   }
   return manifest;
 }

@@ -76,16 +76,25 @@ async function checkFiles({ store, backup, signal }: RestoreOptions, { shards }:
 
 async function loadShard(
   { store, backup, key }: RestoreOptions,
-  { file }: ShardObject,
+  { file, sha256 }: ShardObject,
   shard: LoadedShard,
 ): Promise<void> {
-  const stored = store.read(`${backup}/${file}`);
+  const hash = createHash('sha256');
+  async function* readFile(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of store.read(`${backup}/${file}`)) {
+      hash.update(chunk);
+      yield chunk;
+    }
+  }
+  const stored = readFile();
   try {
     await pipeline(
       Readable.from(key === undefined ? stored : decrypt(stored, key), { objectMode: false }),
       createZstdDecompress(),
       (chunks: AsyncIterable<Uint8Array>) => shard.load(decodeShard(chunks)),
     );
+    // A hostile store can now send another file that was encrypted with the same key.
+    if (hash.digest('hex') !== sha256) throw new BackupError('it has changed during the restore');
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     throw damaged(store, { backup, why: `file ${file}: ${error.message}` });
