@@ -20,7 +20,11 @@ export async function replaceNextPod(context: Context): Promise<void> {
   if (template === undefined) return;
   const { hash } = template;
   const accepted = acceptance.templateHash === hash;
-  const planned = planReplacement(observed, { template, accepted });
+  const planned = planReplacement(observed, {
+    template,
+    accepted,
+    copiesMin: leastCopies(context),
+  });
   findings.replacement =
     planned.kind === 'evacuate' && findings.placement?.stuckEvacuation !== undefined
       ? replaceOnlyCopy(observed, planned.node, { template, outdated: planned.outdated })
@@ -55,4 +59,11 @@ export async function replaceNextPod(context: Context): Promise<void> {
   await tryWrite(context, { kind: 'Pod', metadata: { name } }, () =>
     tools.api.delete(resourceTypes.Pod, keyOf(pod), { uid, resourceVersion }),
   );
+}
+
+/** Further copies can need the memory of the new pods. Then it is enough that each shard can spare one. */
+function leastCopies({ cluster, findings, resolved }: Context): number {
+  const { replicationFactor } = cluster.spec;
+  if (findings.placement?.problems[0] === undefined) return replicationFactor;
+  return Math.min(replicationFactor, resolved.minInSyncReplicas + 1);
 }

@@ -125,7 +125,11 @@ export function replacementText(context: Context): string {
     underReplicated.length === 0
       ? ''
       : `; waiting until all copies of shards ${rangesText(underReplicated)} are in sync`;
-  return `Nodes to replace: ${namesText(outdated)}${waits}`;
+  const lacksRoom = waits !== '' && context.findings.placement?.problems[0] !== undefined;
+  const advice = lacksRoom
+    ? '. If they have no room, lower replicationFactor until the pods are replaced'
+    : '';
+  return `Nodes to replace: ${namesText(outdated)}${waits}${advice}`;
 }
 
 /** Describes changes of the number of copies that are not complete yet. */

@@ -24,7 +24,7 @@ export interface Evictions {
   readonly maxUnavailable: number;
   /** Nodes that are not ready, or else those that are not in sync. Empty while a pod can be evicted. */
   readonly blockers: readonly string[];
-  /** Shards that can't spare a copy until the blockers are back. */
+  /** Shards that can't spare a copy. Without blockers, their new copies have no nodes yet. */
   readonly shards: readonly number[];
   /** Nodes on cordoned hosts whose data must move first. */
   readonly moving?: readonly string[];
@@ -80,14 +80,14 @@ function planEvictionsOfCopies(
 
 /** A pod stays ready when its copies fall out of sync, so Kubernetes doesn't count it as unavailable. */
 function planEvictionsOfReadyPods(observed: Observed, tight: readonly number[]): Evictions {
-  const findLagging = (shard: number): readonly string[] => {
-    const { inSync } = copiesOf(observed)(shard);
-    if (inSync.size >= observed.cluster.spec.replicationFactor) return [];
+  const copies = copiesOf(observed);
+  const { replicationFactor } = observed.cluster.spec;
+  const shards = tight.filter((shard) => copies(shard).inSync.size < replicationFactor);
+  const lagging = shards.flatMap((shard) => {
     const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
-    return assignment.filter((node) => !inSync.has(node));
-  };
-  const shards = tight.filter((shard) => findLagging(shard).length > 0);
-  const blockers = [...new Set(shards.flatMap(findLagging))].sort();
+    return assignment.filter((node) => !copies(shard).inSync.has(node));
+  });
+  const blockers = [...new Set(lagging)].sort();
   // The drain of a faulty host can be the repair.
   const exempt = blockers.filter((node) => !holdsCopy(observed, node));
   return { maxUnavailable: shards.length > 0 ? 0 : 1, blockers, shards, exempt };
@@ -114,7 +114,7 @@ export function judgeEvictable(context: Context): NewCondition {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
     return newCondition('Evictable', 'MovingData', text);
   }
-  if (blockers.length === 0) {
+  if (shards.length === 0) {
     const risksData = cluster.spec.replicationFactor === 1 && maxUnavailable > 0;
     const warning =
       'Kubernetes can evict one pod, but no other node can take its data. Without a volume, the data is lost';
@@ -125,7 +125,7 @@ export function judgeEvictable(context: Context): NewCondition {
   const leftMs = sinceMs + limits.unhealthyAfterMs - nowMs;
   const arePodsReady = podNodes(context.observed).every(({ pod }) => isReady(pod));
   const text =
-    `Not ${arePodsReady ? 'in sync' : 'ready'}: ${namesText(blockers)}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
+    `Not ${arePodsReady ? 'in sync' : 'ready'}: ${blockers.length > 0 ? namesText(blockers) : 'new copies'}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
     `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})`;
   if (leftMs <= 0) return newCondition('Evictable', 'NodesAway', text);
   requestRecheck(findings, leftMs);

@@ -42,14 +42,21 @@ export type Replacement =
       readonly isOnlyStored?: true;
     };
 
+interface ReplacementOptions {
+  readonly template: PodTemplate;
+  /** A person has accepted the loss of data. */
+  readonly accepted: boolean;
+  /** Copies that each shard needs before a pod is replaced. Default: `replicationFactor`. */
+  readonly copiesMin?: number;
+}
+
 /**
  * Chooses one pod at a time. A serving pod is replaced only while every copy of every shard is in
- * sync. Then other nodes have all of its data, and take over its shards. `accepted`: a person has
- * accepted the loss of data.
+ * sync. Then other nodes have all of its data, and take over its shards.
  */
 export function planReplacement(
   observed: Observed,
-  { template, accepted }: { readonly template: PodTemplate; readonly accepted: boolean },
+  { template, accepted, copiesMin }: ReplacementOptions,
 ): Replacement {
   const nodes = stayingNodes(observed);
   const outdated = nodes.filter(
@@ -93,7 +100,7 @@ export function planReplacement(
       ? replaceOnlyCopy(observed, next, { template, outdated: names })
       : { kind: 'evacuate', node: next, outdated: names };
   }
-  const underReplicated = findUnderReplicated(observed, copiesOf(observed));
+  const underReplicated = findUnderReplicated(observed, copiesOf(observed), copiesMin);
   return underReplicated.length === 0
     ? { kind: 'replace', node: next, outdated: names }
     : { kind: 'wait', outdated: names, underReplicated };

@@ -72,25 +72,25 @@ export function allNodesServe(observed: Observed): boolean {
 }
 
 /**
- * Returns the shards with fewer copies in sync than `replicationFactor`, or with an assigned copy
+ * Returns the shards with fewer copies in sync than `copiesMin`, or with an assigned copy
  * that is not in sync.
  */
 export function findUnderReplicated(
   { cluster, shards, shardCount }: Observed,
   copies: ReturnType<typeof copiesOf>,
+  copiesMin = cluster.spec.replicationFactor,
 ) {
-  const { replicationFactor } = cluster.spec;
   return Array.from({ length: shardCount }, (_, shard) => shard).filter((shard) => {
     const { inSync } = copies(shard);
     const assignment = shards.get(shard)?.content?.assignment ?? [];
-    return inSync.size < replicationFactor || !assignment.every((node) => inSync.has(node));
+    return inSync.size < copiesMin || !assignment.every((node) => inSync.has(node));
   });
 }
 
 /**
  * Replaces minInSyncReplicas by the value that nodes should use now. A higher value waits until
  * every shard has enough copies in sync. Otherwise no shard would take writes while its new copies
- * catch up.
+ * catch up. It also waits until all copies have a node, or else writes would need each remaining copy.
  */
 export function withEffectiveMinInSync(observed: Observed, resolved: Resolved): Resolved {
   const wanted = resolved.minInSyncReplicas;
@@ -99,7 +99,10 @@ export function withEffectiveMinInSync(observed: Observed, resolved: Resolved): 
   const copies = copiesOf(observed);
   const enough = Array.from(
     { length: observed.shardCount },
-    (_, shard) => copies(shard).inSync.size >= wanted,
+    (_, shard) =>
+      copies(shard).inSync.size >= wanted &&
+      (observed.shards.get(shard)?.content?.assignment.length ?? 0) >=
+        observed.cluster.spec.replicationFactor,
   ).every((one) => one);
   return enough ? resolved : { ...resolved, minInSyncReplicas: before };
 }
