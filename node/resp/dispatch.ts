@@ -1,7 +1,7 @@
 /** From `Stop.Call` to the command's own file. */
 
 import { engineLimits } from '../engine/limits.ts';
-import { commandNumber, commands } from '../engine/redis-commands.ts';
+import { commandNumber } from '../engine/redis-commands.ts';
 import type { ExecuteResult } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
@@ -76,7 +76,7 @@ export class Dispatcher {
     const copies = command.isLong ? called.copyArguments() : views.map((view) => Buffer.from(view));
     const packedNames = called.isPacked ? copies[1] : undefined;
     const given = packedNames === undefined ? copies : copies.slice(0, 1);
-    connection.client.lastCommand = lastCommand(row, given);
+    connection.client.lastCommand = lastCommand(given);
     const done = command.run({
       arguments: given,
       packedNames,
@@ -158,10 +158,10 @@ export function unknownCommand(given: readonly Uint8Array[]): string {
 }
 
 /** `client|list` of CLIENT LIST. */
-function lastCommand(row: number, given: readonly Buffer[]): string {
+export function lastCommand(given: readonly Buffer[]): string {
   const name = word(given[0]).toLowerCase();
   // A connection keeps this text, so it must not be a part of a longer one.
-  const isContainer = commands[row]?.name === 'CLIENT' || commands[row]?.name === 'CLUSTER';
+  const isContainer = name === 'client' || name === 'cluster';
   const second = shownText(given[1], 32).toLowerCase();
   return isContainer && /^[a-z-]+$/.test(second) ? `${name}|${second}` : name;
 }

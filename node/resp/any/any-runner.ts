@@ -11,6 +11,7 @@ import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
+import { lastCommand } from '../dispatch.ts';
 import { frameEnd } from '../frame.ts';
 import { watchSearch } from '../long-searches.ts';
 import { AnyTransaction } from './any-transaction.ts';
@@ -368,6 +369,7 @@ export class AnyRunner extends CommandRunner {
       isGone: () => owner.isClosed,
       hasLeft: () => client.hasLeft,
     };
+    client.lastCommand = lastCommand(words);
     const done = command(call);
     watchSearch(owner, word(words[0]), done);
     void done.then((replies) => this.#deliverOwn(replies, running));

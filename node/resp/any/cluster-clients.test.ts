@@ -22,6 +22,9 @@ describe('CLIENT LIST', () => {
       expect(await listNames(here, 'SKIPME', 'YES')).to.deep.equal(['there']);
       expect(await listNames(here, 'TYPE', 'pubsub')).to.deep.equal([]);
       expect(await listNames(direct)).to.deep.equal(['here']);
+      expect(String(await runCommand(there, 'CLIENT', 'LIST'))).to.match(
+        /name=there .* cmd=client\|list /,
+      );
       expect(await here.command('CLIENT', 'LIST', 'TYPE', 'x').line()).to.match(/^-ERR /);
     });
   }
