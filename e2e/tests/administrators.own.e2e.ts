@@ -208,6 +208,38 @@ describe('administrators', function administrators() {
     await ready('drained');
   });
 
+  it('can not drain the last copy in sync while two ready nodes are cut apart', async () => {
+    await makeCluster(namespace, 'apart', { ...small, nodes: 2, replicationFactor: 2 });
+    const pods = await nodePods(namespace, 'apart');
+    const drainLeader = async (seconds: number) => {
+      const leader = await kubectl(
+        'get',
+        'lease/apart-shard-0',
+        ...inNamespace,
+        '-o=jsonpath={.spec.holderIdentity}',
+      );
+      const pod = pods.find(({ metadata }) => leader.startsWith(metadata.name));
+      return tryKubectl([
+        ...['drain', pod?.spec.nodeName ?? '', '--delete-emptydir-data', `--timeout=${seconds}s`],
+        `--pod-selector=statefulset.kubernetes.io/pod-name=${pod?.metadata.name}`,
+      ]);
+    };
+    await cut(pods[0]?.status.podIP ?? '', pods[1]?.status.podIP ?? '');
+    try {
+      await waitUntil('no shard can spare a copy', againMs, async () =>
+        /^Not in sync.* shards 0-11 /.test(
+          await waitForReason('apart', 'Evictable', 'AwaitingNodes'),
+        ),
+      );
+      expect((await drainLeader(10)).stderr).to.match(/disruption budget/);
+    } finally {
+      await heal();
+    }
+    await waitForReason('apart', 'Evictable', 'OneAtATime');
+    const drained = await drainLeader(60);
+    expect(drained.code, drained.stderr).to.equal(0);
+  });
+
   it('read that a host is lost, and get its pod on another host after they confirm it', async () => {
     await makeCluster(namespace, 'lost', small);
     const busy = (await operatorPods()).map(({ spec }) => spec.nodeName);
