@@ -34,6 +34,17 @@ function commit(sessions: Sessions, engine = 'engine'): Uint8Array {
 }
 
 describe('sessions', () => {
+  it('keep no view of the request that began them', () => {
+    const [sessions, expected] = [new Sessions(), new Sessions()];
+    const request = Buffer.from(session(1));
+    write(sessions, { ...id(1, 1), session: request }, 'one');
+    commit(sessions);
+    request.fill(7);
+    write(expected, id(1, 1), 'one');
+    commit(expected);
+    expect(sessions.encode()).to.deep.equal(expected.encode());
+  });
+
   it('answer a repeated request with its first answer, once that is committed', () => {
     const sessions = new Sessions();
     write(sessions, id(1, 1), 'one');

@@ -389,7 +389,12 @@ export class Sessions {
 
   #storeRecord({ key, session, number, answeredBelow, result }: SessionRecord): void {
     const known = this.#table.get(key);
-    const state: SessionState = known ?? { session, answeredBelow: 0, results: new Map() };
+    // The ID can be a view that would keep its whole request alive.
+    const state: SessionState = known ?? {
+      session: new Uint8Array(session),
+      answeredBelow: 0,
+      results: new Map(),
+    };
     if (known === undefined) this.#bytes += sessionBytes;
     // The session wrote last, so it moves to the end.
     this.#table.delete(key);
