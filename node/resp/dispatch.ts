@@ -73,7 +73,11 @@ export class Dispatcher {
       return undefined;
     }
     // The engine's views are gone with its next call; rare and short commands may be copied.
-    const copies = command.isLong ? called.copyArguments() : views.map((view) => Buffer.from(view));
+    // The arguments of a command that waits must not keep a pool of buffers alive.
+    const copies =
+      command.isLong || command.mostlyWaits
+        ? called.copyArguments()
+        : views.map((view) => Buffer.from(view));
     const packedNames = called.isPacked ? copies[1] : undefined;
     const given = packedNames === undefined ? copies : copies.slice(0, 1);
     connection.client.lastCommand = lastCommand(given);

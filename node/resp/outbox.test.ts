@@ -97,3 +97,19 @@ describe('outbox', () => {
     );
   });
 });
+
+describe('the outbox with many slow readers', () => {
+  it('gives each further one a copy that keeps nothing else alive', () => {
+    const outbox = new Outbox();
+    let keptBytes = 0;
+    const write = ({ buffer }: Uint8Array): boolean => {
+      keptBytes = buffer.byteLength;
+      return false;
+    };
+    for (let index = 0; index <= serverLimits.outboxesHeldMax; index++) {
+      outbox.append({ outStart: 0, outEnd: 0, holdsOutbox: false, write }, Buffer.from('reply'), 5);
+      outbox.flush();
+    }
+    expect(keptBytes).to.equal(5);
+  });
+});

@@ -7,6 +7,7 @@
 import { copyOfShared, copyShared } from '../engine/copy-shared.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { Turn } from '../runtime/turn.ts';
+import { copyChunks } from '../sockets/compact-chunks.ts';
 
 /** The part of a connection that the outbox uses. */
 export interface Recipient {
@@ -139,7 +140,7 @@ export class Outbox {
     if (this.#holders >= serverLimits.outboxesHeldMax) {
       // There are many slow readers. Copy the replies, so that each reader keeps only its own and
       // not a whole buffer.
-      to.write(Buffer.from(bytes));
+      to.write(copyChunks([bytes]));
     } else if (!to.write(bytes)) {
       this.#leaked = true;
       if (!to.holdsOutbox) {

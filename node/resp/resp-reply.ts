@@ -3,13 +3,15 @@ import { errorCodeIndex } from '../runtime/error-codes.ts';
 
 /** Initial buffer size, in bytes. Most replies fit. */
 const firstBytes = 256;
+const nothing = Buffer.alloc(0);
 
 export class Reply {
   #protocol: 2 | 3;
   /**
    * One growing buffer, so that a reply with thousands of keys does not need an object for each.
+   * The first write allocates it, so a command that waits keeps no pool of buffers alive.
    */
-  #bytes = Buffer.allocUnsafe(firstBytes);
+  #bytes = nothing;
   #length = 0;
   #failed = false;
   #errorCode = -1;
@@ -143,8 +145,8 @@ export class Reply {
   #reserve(more: number): void {
     const length = this.#length + more;
     if (length > this.#bytes.length) {
-      const longer = Buffer.allocUnsafe(Math.max(length, this.#bytes.length * 2));
-      longer.set(this.bytes());
+      const longer = Buffer.allocUnsafe(Math.max(length, this.#bytes.length * 2, firstBytes));
+      if (this.#length > 0) longer.set(this.bytes());
       this.#bytes = longer;
     }
   }

@@ -9,6 +9,7 @@
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { copyChunks } from '../../sockets/compact-chunks.ts';
 import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
 import { lastCommand } from '../dispatch.ts';
@@ -320,7 +321,7 @@ export class AnyRunner extends CommandRunner {
     const running = this.#beginWaiting(1);
     const request = new BlockingRequest({
       ...{ runner: this.#options, router: this.#router, slot },
-      command: Buffer.from(command),
+      command: copyChunks([command]),
       queue: queueOf(row, reader, client.database),
       timeoutMs,
       onReplies: (all) => {

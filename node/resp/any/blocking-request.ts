@@ -2,9 +2,11 @@
  * A command that waits for elements, of a client on the port `any`. The leader of its shard executes it like one that
  * doesn't wait. The node of the client repeats it. So no leader removes elements for a client that has gone.
  */
+
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { blockMilliseconds, keysBehindStreams } from '../../engine/command-table/stream-keys.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { copyChunks } from '../../sockets/compact-chunks.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
@@ -143,7 +145,9 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
       return;
     }
     // The leader can replace the command, because `$` in XREAD would have another meaning later.
-    if (replies.length > nothing.length) this.#command = replies.slice(nothing.length);
+    if (replies.length > nothing.length) {
+      this.#command = copyChunks([replies.subarray(nothing.length)]);
+    }
     router.release(replies.length);
     if (this.isGone) return;
     runner.client.waiting = this;

@@ -7,7 +7,7 @@ export function encodeCommand(words: readonly (string | Uint8Array)[]): Buffer {
   const command = Buffer.allocUnsafe(length);
   let at = 0;
   for (const part of parts) {
-    // Texts are ASCII.
+    // Texts are Latin-1.
     if (typeof part === 'string') command.write(part, at, 'latin1');
     else command.set(part, at);
     at += part.length;

@@ -2,8 +2,10 @@
  * Stores the commands of one transaction: on the heap while it has room, and otherwise in blocks of the arena.
  * It never waits for room, because transactions that wait with their memory would wait for each other.
  */
+
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { copyChunks } from '../../sockets/compact-chunks.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 
 const nothing = new Uint8Array(0);
@@ -44,7 +46,7 @@ export class TransactionMemory {
 
   #copyToHeap(command: Uint8Array): Uint8Array {
     this.#heapBytes += bytesOf(command);
-    return Buffer.from(command);
+    return copyChunks([command]);
   }
 
   #addBlock(commandBytes: number): Uint8Array | string {

@@ -25,7 +25,8 @@ export interface ReadOptions extends Pick<ClientRequest, 'protocol' | 'database'
 export class WatchedKeys {
   readonly slot: number;
   readonly #allowance: InputAllowance;
-  readonly #words: (string | Uint8Array)[] = ['WATCHVERSION'];
+  /** The keys are Latin-1 texts, because a short buffer would keep its whole pool alive. */
+  readonly #words: string[] = ['WATCHVERSION'];
   #bytes = 0;
 
   constructor(allowance: InputAllowance, slot: number) {
@@ -78,10 +79,7 @@ export class WatchedKeys {
       const reply = Buffer.from(replies.subarray(at, end));
       if (reply[0] === 0x2d) return reply;
       // An older leader replies with a null for an absent key.
-      this.#words.push(
-        key,
-        reply[0] === 0x3a ? reply.toString('latin1', 1, reply.length - 2) : '0',
-      );
+      this.addVersion(key, reply[0] === 0x3a ? reply.toString('latin1', 1, reply.length - 2) : '0');
       at = end;
     }
     return undefined;
@@ -89,7 +87,7 @@ export class WatchedKeys {
 
   /** Adds a key with a version that the client has read before. */
   addVersion(key: Buffer, version: string): void {
-    this.#words.push(key, version);
+    this.#words.push(key.toString('latin1'), version);
   }
 
   /** Returns the command that lets EXEC fail if a key has changed. */
