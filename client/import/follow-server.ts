@@ -143,6 +143,7 @@ async function takeOver(options: TakeOver): Promise<void> {
     }
     await wait(offsetPollMs / 10, undefined, { signal });
   }
+  await stream.copyPostponedKeys();
   progress.lagBytes = 0;
   progress.commands = stream.commands;
   progress.comparedKeys = await compareSamples(source, cluster, (name) =>

@@ -106,6 +106,17 @@ describe('an import of a key that is too long', function () {
     }
   });
 
+  it('copies a key that was shortened just before the cut-over', async () => {
+    // The first key uses the retry. The second command arrives later, because it is long.
+    const commands = [
+      ['LPOP', 'one'],
+      ['LREM', 'big', 0, textOf(2)],
+    ];
+    const file = fileWith(`${listWith(2)}\x01\x03one${listWith(2).slice(1)}`);
+    const { err } = await importServer(short, { file, commands }, '--accept-missing');
+    expect(String(await target.redis.call('GET', 'big')), err).to.equal('copied');
+  });
+
   it('copies the key if only a command is refused', async () => {
     const { code } = await importServer(short, { commands: [['SET', 'big', 1, 'NEW']] });
     expect(code).to.equal(exitCodes.ok);

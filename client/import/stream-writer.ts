@@ -94,9 +94,7 @@ export class StreamWriter {
     if (isRetry) for (const name of this.#postponed) this.#stale.add(name);
     const stale = [...this.#stale];
     this.#stale.clear();
-    for (let index = 0; index < stale.length; index += scannedKeys) {
-      await Promise.all(stale.slice(index, index + scannedKeys).map((name) => this.#copyKey(name)));
-    }
+    await this.#copyKeys(stale);
     this.applied = commands.at(-1)?.offset ?? this.applied;
     if (isRetry) this.#retryAtMs = performance.now() + missingRetryMs;
     this.#forgetCopies();
@@ -105,6 +103,11 @@ export class StreamWriter {
   /** From now on, only writes of the source lead to copies. So others can use the connections during its pause. */
   endRetries(): void {
     this.#retries = false;
+  }
+
+  /** Copies the missing keys that have changed since their last copy. Call it after the last write of the source. */
+  async copyPostponedKeys(): Promise<void> {
+    await this.#copyKeys([...this.#postponed]);
   }
 
   async #applyCommand(command: ReplicatedCommand): Promise<void> {
@@ -249,6 +252,12 @@ export class StreamWriter {
         'INVALID',
         `the source has executed ${name}, which an import can't repeat: ${error.message}`,
       );
+    }
+  }
+
+  async #copyKeys(names: readonly string[]): Promise<void> {
+    for (let index = 0; index < names.length; index += scannedKeys) {
+      await Promise.all(names.slice(index, index + scannedKeys).map((name) => this.#copyKey(name)));
     }
   }
 
