@@ -1,6 +1,7 @@
 /** `rdb backup`: makes, lists and restores backups of a running cluster. */
 import { writeFile } from 'node:fs/promises';
 import { chooseCertificates, chooseLogin } from '@r-db/client/cli/choose-login.ts';
+import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
 import { chooseAccess, parseTarget } from '@r-db/client/login.ts';
@@ -26,7 +27,7 @@ await run().catch((error: unknown) => {
   // Errors of files have a code, such as ENOSPC.
   const isExpected = error instanceof BackupError || error instanceof RdbError;
   if (!isExpected && !(error instanceof Error && 'syscall' in error)) throw error;
-  process.stderr.write(`rdb backup: ${error.message}\n`);
+  process.stderr.write(`rdb backup: ${printableLines(error.message)}\n`);
   process.exitCode = 1;
 });
 

@@ -46,6 +46,13 @@ describe('output of rdb', () => {
     );
   });
 
+  it('escapes control characters in errors, which can quote a server', () => {
+    let err = '';
+    const stderr = { write: (chunk: string | Uint8Array) => (err += chunk) };
+    new Output({ stdout: stderr, stderr, json: false, colour: false }).error('a\x1b[2J\nb');
+    expect(err).to.equal('a\\x1b[2J\nb\n');
+  });
+
   it('loses no byte in JSON', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {

@@ -72,7 +72,7 @@ export class Output {
   }
 
   error(text: string): void {
-    this.#stderr.write(`${text}\n`);
+    this.#stderr.write(`${printableLines(text)}\n`);
   }
 
   style(style: Style, text: string): string {
@@ -140,6 +140,10 @@ export function printable(bytes: Uint8Array): string {
   }
   return text.replace(/\p{Cc}/gu, (character) => escaped(character.charCodeAt(0)));
 }
+
+/** Like `printable`, but line ends stay. Errors need this, because they quote servers and keys. */
+export const printableLines = (text: string): string =>
+  text.replace(/[^\n]+/g, (line) => printable(Buffer.from(line)));
 
 /** A duration in its two largest units: `3d 4h`, `5m 1s`. */
 export function formatDuration(ms: number): string {

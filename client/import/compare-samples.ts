@@ -5,7 +5,7 @@ import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { nameOf } from './key-names.ts';
 import { comparedLifetimeMs, databases, samplePositions, samplesPerDatabase } from './limits.ts';
-import { decodeKey, type SourceKey } from './source-keys.ts';
+import { decodeKey, parsePage, type SourceKey } from './source-keys.ts';
 
 const sizeCommands = {
   string: 'STRLEN',
@@ -51,7 +51,7 @@ async function pickKeys(source: RedisConnection): Promise<readonly Buffer[]> {
   );
   // This page has all keys of a small database.
   pages.push(source.call('SCAN', 0, 'COUNT', samplesPerDatabase));
-  const keys = (await Promise.all(pages)).flatMap((page) => (page as [Buffer, Buffer[]])[1]);
+  const keys = (await Promise.all(pages)).flatMap((page) => parsePage(page).keys);
   const distinct = new Map(keys.map((key) => [key.toString('latin1'), key]));
   return [...distinct.values()].slice(0, samplesPerDatabase);
 }

@@ -9,7 +9,7 @@ import { type FollowOptions, followServer } from './follow-server.ts';
 import { cutOverPollMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
-import { requireMaster } from './source-keys.ts';
+import { requireList, requireMaster } from './source-keys.ts';
 
 export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver' | 'hasOtherMasters'> {
   /** Resolves when the cluster should take over. Until then, the import follows the source. */
@@ -123,11 +123,12 @@ export async function findMasters(
       `${source.name} is moving the slot ${moving}, so keys can be missing: finish the move, and import again with --flush`,
     );
   }
-  const ranges = (await ask(source, 'CLUSTER', 'SLOTS')) as readonly (readonly Reply[])[];
+  const ranges = requireList(await ask(source, 'CLUSTER', 'SLOTS'), 'CLUSTER SLOTS');
   const masters = new Map<string, RedisAddress>();
   const owners: string[] = [];
-  for (const [first, last, master] of ranges) {
-    const [host, port, id, details] = master as readonly Reply[];
+  for (const range of ranges) {
+    const [first, last, master] = requireList(range, 'CLUSTER SLOTS');
+    const [host, port, id, details] = requireList(master, 'CLUSTER SLOTS');
     owners.push(`${first}-${last} ${id}`);
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };

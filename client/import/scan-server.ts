@@ -7,7 +7,7 @@ import { wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf } from './key-names.ts';
 import { databases, scannedKeys } from './limits.ts';
-import { decodeKey, expiryOf, type SourceKey } from './source-keys.ts';
+import { decodeKey, expiryOf, parsePage, type SourceKey } from './source-keys.ts';
 
 /** Resolves when the cluster has all keys. Changes during the copy can be missing. */
 export async function scanServer(address: RedisAddress, options: FollowOptions): Promise<void> {
@@ -23,8 +23,8 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
     do {
       options.signal.throwIfAborted();
       const page = await source.call('SCAN', cursor, 'COUNT', scannedKeys);
-      const [next, keys] = page as [Buffer, readonly Buffer[]];
-      cursor = next.toString();
+      const { next, keys } = parsePage(page);
+      cursor = next;
       const found = await Promise.all(keys.map((key) => readKey(source, { database, key })));
       for (const one of found) await writeKey(options, database, one);
     } while (cursor !== '0');

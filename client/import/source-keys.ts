@@ -66,7 +66,7 @@ export async function readKeyAndOffset(
   ];
   const queued = [['MULTI'], ...commands].map((words) => source.call(...words));
   const results = await Promise.all([...queued, source.call('EXEC')]);
-  const replies = results.at(-1) as readonly Reply[];
+  const replies = requireList(results.at(-1), 'EXEC');
   const error = replies.find((reply) => reply instanceof ReplyError);
   if (error !== undefined) {
     throw new RdbError('INVALID', `the source can't send its keys: ${error.message}`);
@@ -105,5 +105,20 @@ export async function keysOf(
   source: Pick<RedisConnection, 'call'>,
   words: readonly Buffer[],
 ): Promise<readonly Buffer[]> {
-  return (await source.call('COMMAND', 'GETKEYS', ...words)) as readonly Buffer[];
+  return requireList(await source.call('COMMAND', 'GETKEYS', ...words), 'COMMAND') as Buffer[];
+}
+
+/** Returns the next cursor and the keys from a reply of SCAN. */
+export function parsePage(reply: Reply): {
+  readonly next: string;
+  readonly keys: readonly Buffer[];
+} {
+  const [next, keys] = requireList(reply, 'SCAN');
+  return { next: String(next), keys: requireList(keys, 'SCAN') as Buffer[] };
+}
+
+/** Throws RdbError if the reply to the command is no list. */
+export function requireList(reply: Reply | undefined, command: string): readonly Reply[] {
+  if (Array.isArray(reply)) return reply;
+  throw new RdbError('INVALID', `the source answers ${command} without a list, unlike Redis`);
 }

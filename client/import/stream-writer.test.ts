@@ -146,6 +146,13 @@ describe('commands of a live source', () => {
     expect(sent).to.deep.equal(['XADD q MAXLEN = 1 5-0 LIMIT 1', 'XTRIM q MINID = 3-0']);
   });
 
+  it('fail with a reason if the source answers without a list', async () => {
+    for (const command of ['EVAL script 0', 'MOVE one 3']) {
+      const applying = apply(0, [[100, command]], { source: { call: async () => 'OK' } });
+      expect(await applying.catch(String)).to.contain('without a list');
+    }
+  });
+
   it('do not lead to a copy at each change of a missing key', async () => {
     const report = new ImportReport();
     for (const name of ['0:session', '0:other']) report.addMissingKey(name, 'too long');

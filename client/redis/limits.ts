@@ -8,3 +8,5 @@ export const waitingRepliesMax = 4_096;
 export const unsentBytesMax = 1024 * KiB;
 /** Commands are sent when they have this many bytes, or at the end of the event-loop turn. */
 export const flushBytes = 64 * KiB;
+/** A line of a reply, such as an error. Values have a length instead, and can be longer. */
+export const lineBytesMax = 1024 * KiB;

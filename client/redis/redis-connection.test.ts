@@ -15,6 +15,18 @@ describe('a connection to Redis', () => {
     expect(await opening.catch(String)).to.equal('enough');
   });
 
+  it('refuses an endless line', async () => {
+    const line = '+'.repeat(2 ** 21);
+    await using server = createServer((socket) =>
+      socket.on('error', () => undefined).once('data', () => socket.end(line)),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+    await using connection = await RedisConnection.open({ host: '127.0.0.1', port }, options);
+    expect(await connection.call('PING').catch(String)).to.contain('a line is longer');
+  });
+
   it('wakes all callers that wait for its replies', async () => {
     await using server = createServer((socket) => socket.once('data', () => socket.end('+OK\r\n')));
     await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -1,4 +1,5 @@
 /** Parses replies of the Redis protocol (RESP2), which arrive in chunks of any length. */
+import { lineBytesMax } from './limits.ts';
 
 /** An error that the server has returned as a reply. */
 export class ReplyError extends Error {}
@@ -79,6 +80,9 @@ export class ReplyParser {
   #parse(): Reply | typeof incomplete {
     const kind = this.#chunk[this.#at];
     const end = this.#chunk.indexOf(lineEnd, this.#at);
+    if (end < 0 && this.#chunk.length - this.#at > lineBytesMax) {
+      throw new ProtocolError(`a line is longer than ${lineBytesMax} bytes`);
+    }
     // The line feed must have arrived, too.
     if (kind === undefined || end < 0 || end + 1 >= this.#chunk.length) return incomplete;
     const line = this.#chunk.toString('latin1', this.#at + 1, end);
