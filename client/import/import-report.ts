@@ -2,6 +2,7 @@
 import { KeyFilter } from './expiring-keys.ts';
 import { nameOf, parseName } from './key-names.ts';
 import { databases, missingKeysMax, problemsMax } from './limits.ts';
+import { ownedByModule } from './rdb-values.ts';
 
 export const wrongDatabase = `the database must be from 0 to ${databases - 1}`;
 
@@ -84,6 +85,12 @@ export class ImportReport {
   /** It is true for each refused key. Above `missingKeysMax`, it is also true for a few others. */
   canBeMissing(name: string): boolean {
     return this.missing.has(name) || this.#furtherMissing?.canHave(Buffer.from(name)) === true;
+  }
+
+  /** Whether the key is missing, and its length can be the reason. */
+  canBeTooLong(name: string): boolean {
+    const reason = this.missing.get(name);
+    return reason !== undefined && reason !== wrongDatabase && !reason.endsWith(ownedByModule);
   }
 
   /** Reports data outside of keys. */

@@ -31,6 +31,9 @@ export interface ValuePart {
   readonly fieldExpiries?: ReadonlyMap<number, number>;
 }
 
+/** The end of the reason for each value of a module. */
+export const ownedByModule = 'owns their type';
+
 /** A value that r_db can't store. `reason` explains that for several keys. */
 export interface RefusedValue {
   readonly reason: string;
@@ -138,7 +141,7 @@ export async function readValue(
   else if (rdbType in streamVersions) {
     return await readStream(reader, rdbType, emit);
   } else if (rdbType === 7) {
-    return { reason: `the module ${await skipModuleValue(reader)} owns their type` };
+    return { reason: `the module ${await skipModuleValue(reader)} ${ownedByModule}` };
   } else {
     throw new FormatError(`a value has the type ${rdbType}, which this version doesn't know`);
   }

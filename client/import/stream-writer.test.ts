@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Reply } from '../redis/reply-parser.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
-import { ImportReport } from './import-report.ts';
+import { ImportReport, wrongDatabase } from './import-report.ts';
 import { StreamWriter, type StreamWriterOptions } from './stream-writer.ts';
 
 /** The string "copied" as a reply of DUMP: type, length, text, and a footer. */
@@ -150,6 +150,27 @@ describe('commands of a live source', () => {
     for (const command of ['EVAL script 0', 'MOVE one 3']) {
       const applying = apply(0, [[100, command]], { source: { call: async () => 'OK' } });
       expect(await applying.catch(String)).to.contain('without a list');
+    }
+  });
+
+  it('ask the source for only one long key at a time', async () => {
+    for (const [reason, expected] of [
+      ['too long', 1],
+      [wrongDatabase, 2],
+      ['the module a owns their type', 2],
+    ] as const) {
+      const report = new ImportReport();
+      for (const name of ['0:a', '0:b']) report.addMissingKey(name, reason);
+      let [waiting, peak] = [0, 0];
+      const call: StreamWriterOptions['source']['call'] = async (name) => {
+        if (name !== 'EXEC') return 'QUEUED';
+        peak = Math.max(peak, ++waiting);
+        await Promise.resolve();
+        waiting--;
+        return ['OK', dumped, -1, 'master_repl_offset:500'];
+      };
+      await apply(0, [[100, 'MSET a 1 b 2']], { report, source: { call } });
+      expect([peak, report.missing.size], reason).to.deep.equal([expected, 0]);
     }
   });
 

@@ -255,7 +255,13 @@ export class StreamWriter {
     }
   }
 
-  async #copyKeys(names: readonly string[]): Promise<void> {
+  async #copyKeys(all: readonly string[]): Promise<void> {
+    const names: string[] = [];
+    for (const name of all) {
+      // Replies count as used memory of the source. Many long ones would make it evict keys.
+      if (this.#options.report.canBeTooLong(name)) await this.#copyKey(name);
+      else names.push(name);
+    }
     for (let index = 0; index < names.length; index += scannedKeys) {
       await Promise.all(names.slice(index, index + scannedKeys).map((name) => this.#copyKey(name)));
     }
