@@ -64,6 +64,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
    */
   #closingSinceMs = 0;
   #closed = false;
+  /** The rest of a divided chunk, which needs room if the stored bytes wait for their turn. */
+  #comingBytes = 0;
 
   constructor(context: ConnectionContext, { socket, handle, client, router }: Accepted) {
     this.#context = context;
@@ -158,7 +160,9 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       // A long command reserves room for itself only. The bytes after it wait until it has run.
       if (missing > 0 && missing < chunk.length && held.reserve(missing, this.#runner.needed)) {
         this.#hold(chunk.subarray(0, missing));
+        this.#comingBytes = chunk.length - missing;
         this.advance();
+        this.#comingBytes = 0;
         this.#handleInput(chunk.subarray(missing), cuts + 1);
       } else if (this.#hold(chunk)) {
         this.advance();
@@ -214,15 +218,14 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     const runner = this.#runner;
     let commands = this.#guard.run(base, end, nowMs, monotonicMs, false);
     if (runner.consumed > 0) this.#begunMs = 0;
-    let from = base;
-    let left = end;
-    if (runner.blocked === 'later' && !fromHeld && !this.#held.reserve(end - runner.consumed)) {
+    let at = runner.consumed;
+    const moreBytes = (fromHeld ? 0 : end - at) + this.#comingBytes;
+    if (runner.blocked === 'later' && at < end && !this.#held.reserve(moreBytes)) {
       // There is no memory to store the rest, so run it now and accept a longer turn.
-      from += runner.consumed;
-      left -= runner.consumed;
-      commands += this.#guard.run(from, left, nowMs, monotonicMs, true);
+      commands += this.#guard.run(base + at, end - at, nowMs, monotonicMs, true);
+      at += runner.consumed;
     }
-    const kept = this.#keep(from, runner.consumed, left, fromHeld);
+    const kept = this.#keep(base, at, end, fromHeld);
     if (runner.blocked === 'later') {
       // There may be no room for more input, and stored commands can no longer be refused.
       this.#socket.pause();

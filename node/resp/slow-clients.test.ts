@@ -1,3 +1,4 @@
+import { mock } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -5,6 +6,7 @@ import { engineLimits } from '../engine/limits.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
+import { CommandRunner } from './command-runner.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -91,8 +93,17 @@ describe('clients that keep a node waiting', () => {
     for (const client of clients) client.socket.destroy();
   });
 
-  it('do not wait for each other if their commands grow at the same time', async function () {
-    this.timeout(30_000);
+  it('do not wait for each other if their commands grow at the same time', growCommands).timeout(
+    30_000,
+  );
+
+  it('keep their connections if these commands also wait for their turn', async () => {
+    let calls = 0;
+    const busy = mock.method(CommandRunner.prototype, 'mustWaitForTurn', () => ++calls % 3 !== 0);
+    await growCommands().finally(() => busy.mock.restore());
+  }).timeout(30_000);
+
+  async function growCommands(): Promise<void> {
     await using served = await serveResp(smallNode);
     const pairs = Array.from({ length: 30 }, () => ['a', 'z'.repeat(50_000)]).flat();
     for (const command of [
@@ -109,7 +120,7 @@ describe('clients that keep a node waiting', () => {
       for (const client of clients) expect(await client.line()).to.equal('+OK');
       expect(served.statistics.sum('heldArenaBytes')).to.equal(0);
     }
-  });
+  }
 
   it('are cut off when their replies take too much memory, and others are served', async () => {
     await using served = await serveResp({
