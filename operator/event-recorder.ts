@@ -39,6 +39,8 @@ export class EventRecorder {
     const name = eventName(subject, event);
     const key = `${subject.metadata.namespace}/${name}`;
     if (this.#sent.has(key)) return;
+    // The same Event can be recorded again before this request has its answer.
+    this.#sent.add(key);
     const { api, instance, nowMs } = this.#options;
     try {
       await api.create(
@@ -47,12 +49,11 @@ export class EventRecorder {
       );
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) {
-        this.#options.onLost(event, error);
         // Don't repeat a request at every reconcile that the API server will always refuse.
-        if (!isApiError(error, 'Forbidden', 'Invalid', 'NotFound')) return;
+        if (!isApiError(error, 'Forbidden', 'Invalid', 'NotFound')) this.#sent.delete(key);
+        this.#options.onLost(event, error);
       }
     }
-    this.#sent.add(key);
     if (this.#sent.size <= limits.eventsRememberedMax) return;
     for (const oldest of this.#sent) {
       this.#sent.delete(oldest);

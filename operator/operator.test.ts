@@ -116,7 +116,10 @@ describe('the operator as a process', () => {
       const before = world.api.writes.length;
       start('a');
       world.create({}, 'other');
-      while (world.get(resourceTypes.RDbCluster, 'other').status === undefined) {
+      while (
+        world.get(resourceTypes.RDbCluster, 'other').status === undefined ||
+        !world.eventReasons().includes('ObjectTooLarge')
+      ) {
         await once(changes, 'change');
       }
       const writes = world.api.writes

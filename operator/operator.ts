@@ -215,7 +215,9 @@ export class Operator implements AsyncDisposable {
     const { RDbCluster } = resourceTypes;
     const { metadata } = asCluster(object);
     // Kubernetes deletes old Events, so this one is repeated.
-    const occasion = `${message} ${Math.floor(this.#options.nowMs() / limits.eventAgeMaxMs)}`;
+    const nowMs = this.#options.nowMs();
+    const ageMs = nowMs - this.#tools.history.firstNoticedMs(`${metadata.uid} too large`, nowMs);
+    const occasion = `${message} ${nowMs - (ageMs % limits.eventAgeMaxMs)}`;
     await this.#tools.events.record(
       { apiVersion: apiVersionOf(RDbCluster), kind: RDbCluster.kind, metadata },
       { reason: 'ObjectTooLarge', type: 'Warning', message, occasion },
