@@ -90,18 +90,28 @@ export async function startControlPlane(layout: Layout, kube: string): Promise<v
   startAhead('coredns', 'coredns', '-conf', join(layout.state, 'Corefile'));
 }
 
+/** Resolves when the kubelet of the host has started completely and has registered its Node. */
+export async function waitForNode(layout: Layout, kube: string, name: string): Promise<void> {
+  await waitForObject(layout, kube, '--for=create', `node/${name}`);
+}
+
 /** Resolves when all nodes are Ready, names resolve and pods can be created. */
 export async function controlPlaneReady(layout: Layout, kube: string): Promise<void> {
-  const wait = (...args: readonly string[]) =>
-    runCommand([...kubectl(layout, kube), 'wait', `--timeout=${nodesReadyMs / 1000}s`, ...args]);
-  const node = async (name: string) => {
-    await wait('--for=create', name);
-    await wait('--for=condition=Ready', name);
-  };
   await Promise.all([
-    ...hosts.map((host) => node(`node/${host.name}`)),
-    wait('--for=create', '--namespace=default', 'serviceaccount/default'),
+    ...hosts.map(({ name }) =>
+      waitForObject(layout, kube, '--for=condition=Ready', `node/${name}`),
+    ),
+    waitForObject(layout, kube, '--for=create', '--namespace=default', 'serviceaccount/default'),
     runCommand([...inside(controlPlane.namespace), process.execPath, '-e', awaitDns()]),
+  ]);
+}
+
+function waitForObject(layout: Layout, kube: string, ...args: readonly string[]): Promise<string> {
+  return runCommand([
+    ...kubectl(layout, kube),
+    'wait',
+    `--timeout=${nodesReadyMs / 1000}s`,
+    ...args,
   ]);
 }
 

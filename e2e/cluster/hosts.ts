@@ -26,7 +26,7 @@ export async function startContainerd(layout: Layout, host: HostAddress): Promis
   }
   makeCgroup(host.namespace, availableParallelism());
   writeFileSync(join(folder, 'cni', '10-pods.conflist'), cniConfiguration(folder, host));
-  const snapshotter = (await overlayWorks(layout)) ? 'overlayfs' : 'native';
+  const snapshotter = (await overlayWorks(join(folder, 'overlay'))) ? 'overlayfs' : 'native';
   writeFileSync(join(folder, 'containerd.toml'), containerdConfiguration(folder, snapshotter));
   startServer(layout, `containerd-${host.name}`, host.namespace, [
     ...['containerd', '--config', join(folder, 'containerd.toml')],
@@ -149,8 +149,7 @@ crashLoopBackOff: {maxContainerRestartPeriod: 1s}
  * An overlay can't be on another overlay, such as the root of a container. containerd copies files
  * there instead.
  */
-async function overlayWorks(layout: Layout): Promise<boolean> {
-  const root = join(layout.state, 'overlay');
+async function overlayWorks(root: string): Promise<boolean> {
   const folder = (name: string) => join(root, name);
   for (const name of ['lower', 'upper', 'work', 'merged']) {
     mkdirSync(folder(name), { recursive: true });

@@ -14,6 +14,9 @@ export const containerdReadyMs = 30_000;
 /** A killed process ends within milliseconds, unless the kernel is busy with its memory. */
 export const processEndMs = 5_000;
 
+/** A server that exits gives the reason in its last lines. */
+export const shownLogLinesMax = 10;
+
 /** Interval between two checks of a condition that has no event. */
 export const pollMs = 50;
 

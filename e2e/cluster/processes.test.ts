@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { inState, type Layout } from './layout.ts';
 import {
+  describeEndedServers,
   endServers,
   isAlive,
   processesWith,
@@ -43,6 +44,16 @@ describe('servers that keep running after the command', () => {
     expect(signalServer(layout, 'stranger', 'SIGKILL')).to.equal(false);
     await endServers(layout, ['stranger']);
     expect(serverNames(layout)).not.to.include('stranger');
+  });
+
+  it('are reported with the end of their log if they have ended', () => {
+    remember('we', process.pid, startTimeOf(process.pid) ?? '');
+    remember('stranger', process.pid, '1');
+    mkdirSync(join(layout.state, 'log'));
+    writeFileSync(inState.log(layout, 'stranger'), `${'noise\n'.repeat(50)}address in use\n`);
+    expect(describeEndedServers(layout)).to.deep.equal([
+      `stranger has ended:\n${'noise\n'.repeat(9)}address in use`,
+    ]);
   });
 
   it('are found by their command line', () => {

@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inState, inside, type Layout } from './layout.ts';
-import { processEndMs } from './limits.ts';
+import { processEndMs, shownLogLinesMax } from './limits.ts';
 import { waitUntil } from './run-command.ts';
 
 export interface KnownProcess {
@@ -56,6 +56,16 @@ export function serverNames(layout: Layout): readonly string[] {
   } catch {
     return [];
   }
+}
+
+/** Returns a text for each server that has ended, with the end of its log. */
+export function describeEndedServers(layout: Layout): readonly string[] {
+  return serverNames(layout)
+    .filter((name) => serverProcess(layout, name) === undefined)
+    .map((name) => {
+      const lines = readFileSync(inState.log(layout, name), 'utf8').trimEnd().split('\n');
+      return [`${name} has ended:`, ...lines.slice(-shownLogLinesMax)].join('\n');
+    });
 }
 
 /** Sends a signal to a server. Returns false if it does not run. */

@@ -3,14 +3,15 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { productImage } from '../image/product.ts';
 import { type Binaries, buildBinaries } from './build.ts';
-import { controlPlaneReady, startControlPlane } from './control-plane.ts';
+import { controlPlaneReady, startControlPlane, waitForNode } from './control-plane.ts';
 import { down } from './down.ts';
+import { ClusterError } from './errors.ts';
 import { startContainerd, startKubelet } from './hosts.ts';
-import { loadImages, makePauseImage } from './images.ts';
+import { type Image, loadImages, makePauseImage } from './images.ts';
 import { makeKeys } from './keys.ts';
 import { hosts, inState, type Layout } from './layout.ts';
 import { makeNetwork } from './network.ts';
-import { serverNames, serverProcess } from './processes.ts';
+import { describeEndedServers, serverNames, serverProcess } from './processes.ts';
 import { requireMachine } from './requirements.ts';
 
 export interface UpOutcome {
@@ -38,12 +39,9 @@ export async function up(layout: Layout, environment: NodeJS.ProcessEnv): Promis
   }
   await makeNetwork();
   await makeKeys(layout);
-  const [, loaded] = await Promise.all([
-    startControlPlane(layout, binaries.kube),
-    startHosts(layout, binaries, product),
-  ]);
-  for (const host of hosts) startKubelet(layout, host, binaries.kube);
-  await controlPlaneReady(layout, binaries.kube);
+  const loaded = await startServers(layout, binaries, product).catch((error: unknown) => {
+    throw new ClusterError([String(error), ...describeEndedServers(layout)].join('\n'));
+  });
   writeFileSync(inState.complete(layout), '');
   return { binaries, started: true, loaded };
 }
@@ -56,10 +54,30 @@ export function isUp(layout: Layout): boolean {
   );
 }
 
+/** Returns the names of the images that it loaded. */
+async function startServers(
+  layout: Layout,
+  binaries: Binaries,
+  product: Image,
+): Promise<readonly string[]> {
+  const [, loaded] = await Promise.all([
+    startControlPlane(layout, binaries.kube),
+    startHosts(layout, binaries, product),
+  ]);
+  // Each kubelet deletes and binds /var/lib/kubelet/device-plugins/kubelet.sock, whatever its root
+  // folder is. If two do so at the same time, one of them exits.
+  for (const host of hosts) {
+    startKubelet(layout, host, binaries.kube);
+    await waitForNode(layout, binaries.kube, host.name);
+  }
+  await controlPlaneReady(layout, binaries.kube);
+  return loaded;
+}
+
 async function startHosts(
   layout: Layout,
   binaries: Binaries,
-  product: Awaited<ReturnType<typeof productImage>>,
+  product: Image,
 ): Promise<readonly string[]> {
   const [pause] = await Promise.all([
     makePauseImage(binaries.pause, layout.state),
