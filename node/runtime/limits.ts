@@ -373,8 +373,8 @@ export const serverLimits = {
   scanTurnsMax: 16,
   /** Length of the reply to KEYS. Longer: a thread needs several times as much memory for it. */
   keysReplyBytesMax: 4 * mebibyte,
-  /** The same for the keys of all shards, on the port `any`: as much as the longest value. */
-  clusterKeysBytesMax: 16 * mebibyte,
+  /** A reply that the port `any` collects from all shards or nodes, such as KEYS and CLIENT LIST: as much as the longest value. */
+  clusterReplyBytesMax: 16 * mebibyte,
   /** Commands that take this time are in the SLOWLOG. The value is that of Redis. */
   slowCommandMs: 10,
   /** Commands that the SLOWLOG of a thread keeps, each with up to 4 KiB. The value is that of Redis. */

@@ -6,8 +6,6 @@
  * their replies. So a client never overtakes itself, also if a command is repeated.
  */
 
-import type { CommandRow } from '../../engine/command-table/command-row.ts';
-import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { copyChunks } from '../../sockets/compact-chunks.ts';
 import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
@@ -15,42 +13,31 @@ import { fits, word } from '../commands/command.ts';
 import { lastCommand } from '../dispatch.ts';
 import { frameEnd } from '../frame.ts';
 import { watchSearch } from '../long-searches.ts';
-import { AnyTransaction } from './any-transaction.ts';
-import { BlockingRequest, nulls, queueOf, waitingTimeMs } from './blocking-request.ts';
+import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
 import { findClusterCommand } from './cluster-commands.ts';
 import { type CommandPart, CommandReader } from './command-reader.ts';
-import { executeTransaction } from './execute-transaction.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
 import { forwardingLimits } from './limits.ts';
 import { runInSteps } from './many-keys.ts';
 import { PublishChunk, publishes } from './publish-chunk.ts';
 import { readChunk } from './read-chunk.ts';
-import { isErrorReply } from './reply-end.ts';
 import type { RequestRouter } from './request-router.ts';
-import { explainSeveralSlots, severalSlots } from './several-slots.ts';
-import { WatchedKeys } from './watched-keys.ts';
+import { explainSeveralSlots } from './several-slots.ts';
+import { type Replier, type ReplyListener, TransactionCommands } from './transaction-commands.ts';
 
 const reader = new CommandReader();
 const clientHasLeft =
   '-ERR the client has closed its connection, so the command takes no element\r\n';
 
-/** More would use too many numbers of a session. */
-const watchedAtOnceMax = 512;
-
-export class AnyRunner extends CommandRunner {
+export class AnyRunner extends CommandRunner implements Replier {
   readonly #options: RunnerOptions;
   readonly #router: RequestRouter;
   /** Commands whose replies come after the long reply that is being sent. */
   #rest: ClientChunk | undefined;
-  #transaction: AnyTransaction | undefined;
-  #watched: WatchedKeys | undefined;
-  /** A valid WATCH has failed. The transaction can follow in the same pipeline, and must not run without its check. */
-  #isWatchLost = false;
-  /** A WATCH had several slots. As in Redis Cluster, a transaction over them must fail, too. */
-  #isWatchRefused = false;
+  readonly #transactions: TransactionCommands;
   /** The engine has seen the beginning of an incomplete command. */
   #engineHasPart = false;
 
@@ -58,6 +45,7 @@ export class AnyRunner extends CommandRunner {
     super(options);
     this.#options = options;
     this.#router = router;
+    this.#transactions = new TransactionCommands(options, router, this);
   }
 
   override run(
@@ -126,9 +114,11 @@ export class AnyRunner extends CommandRunner {
   #runFrame(bytes: Uint8Array, start: number, atOnce: boolean): Ran | undefined {
     // A command can let other clients continue, which use the same reader.
     const { end } = reader;
-    const row = this.#transactionRow();
+    const row = this.#transactions.findRow(reader);
     if (row !== undefined) {
-      return { end, replied: this.#runTransactional(row, bytes.subarray(start, end)) };
+      this.#forgetPart();
+      this.#transactions.run(row, reader, bytes.subarray(start, end));
+      return { end, replied: this.blocked === undefined ? 1 : 0 };
     }
     if (reader.hasTooManyArguments) {
       return this.#beginSteps(bytes.subarray(start, end)) ? { end, replied: 0 } : undefined;
@@ -146,150 +136,22 @@ export class AnyRunner extends CommandRunner {
     return { end, replied: 0 };
   }
 
-  /** Returns the row of the command in the reader if it belongs to a transaction. */
-  #transactionRow(): CommandRow | undefined {
-    const row = reader.row();
-    if (row === undefined || !fits(row.arity, reader.count)) {
-      // The engine replies with the error.
-      if (row?.name === 'EXEC') this.#endTransaction();
-      this.#transaction?.abort();
-      return undefined;
-    }
-    if (row.name === 'RESET' || row.name === 'QUIT') this.#endTransaction();
-    return row.group === 'transactions' || this.#transaction !== undefined ? row : undefined;
-  }
-
   override failTransaction(): void {
-    this.#transaction?.abort();
+    this.#transactions.abort();
     super.failTransaction();
   }
 
-  #beginTransaction(): AnyTransaction {
-    const { client, context } = this.#options;
-    return new AnyTransaction({
-      ...{
-        allowance: context.allowance,
-        scripts: context.scripts.cache,
-        database: client.database,
-      },
-      isPerSlot: context.settings().transactions === 'PerSlot',
-    });
-  }
-
-  #endTransaction(): void {
-    this.#transaction?.free();
-    this.#transaction = undefined;
-    this.#watched?.free();
-    this.#watched = undefined;
-    this.#isWatchLost = false;
-    this.#isWatchRefused = false;
-  }
-
-  /** Returns the number of commands that have their replies already. */
-  #runTransactional(row: CommandRow, command: Uint8Array): number {
-    this.#forgetPart();
-    const transaction = this.#transaction;
-    if (transaction === undefined && row.name.startsWith('WATCH')) {
-      this.#watch(row);
-    } else if (transaction === undefined) {
-      this.#replyNow(this.#runOutside(row.name));
-    } else if (row.name === 'DISCARD') {
-      this.#endTransaction();
-      this.#replyNow('+OK\r\n');
-    } else if (row.name === 'EXEC') {
-      if (transaction.isAborted) this.#replyNow(messages.EXEC_ABORT);
-      else if (transaction.hasSeveralSlots(this.#watched?.slot)) this.#replyNow(severalSlots);
-      else if (this.#isWatchRefused && transaction.slots.size > 1) this.#replyNow(severalSlots);
-      else if (this.#isWatchLost) this.#replyNow(nulls[this.#options.client.protocol].toString());
-      else this.#execute(transaction);
-      this.#endTransaction();
-    } else {
-      this.#replyNow(transaction.add(row, reader, command));
-    }
-    return this.blocked === undefined ? 1 : 0;
-  }
-
-  /** Runs a command for transactions while there is none. Returns the reply. */
-  #runOutside(name: string): string {
-    if (name === 'EXEC') return messages.EXEC_WITHOUT_MULTI;
-    if (name === 'DISCARD') return messages.DISCARD_WITHOUT_MULTI;
-    if (name === 'UNWATCH') this.#endTransaction();
-    if (name === 'MULTI') this.#transaction = this.#beginTransaction();
-    return '+OK\r\n';
-  }
-
-  /** WATCH and WATCHVERSION. EXEC takes the keys and their versions to the leader. */
-  #watch({ name, firstKey, step }: CommandRow): void {
-    const { client, context } = this.#options;
-    const keys: Buffer[] = [];
-    const versions: string[] = [];
-    const slots = new Set(this.#watched === undefined ? [] : [this.#watched.slot]);
-    for (let index = firstKey; index < reader.count; index += step) {
-      keys.push(Buffer.from(reader.argument(index)));
-      slots.add(reader.slotOf(index, client.database));
-      if (step === 2) versions.push(Buffer.from(reader.argument(index + 1)).toString('latin1'));
-    }
-    const [slot = 0] = slots;
-    const watched = this.#watched ?? new WatchedKeys(context.allowance, slot);
-    if ((reader.count - firstKey) % step !== 0) {
-      this.#replyNow(`${messages.WRONG_ARITY}${name.toLowerCase()}${messages.COMMAND_END}`);
-    } else if (slots.size > 1) {
-      this.#isWatchRefused = true;
-      this.#replyNow(severalSlots);
-    } else if (!versions.every((version) => /^(0|[1-9]\d{0,15})$/.test(version))) {
-      this.#replyNow(messages.NOT_AN_INTEGER);
-    } else if (keys.length > watchedAtOnceMax || !watched.reserve(keys)) {
-      this.#isWatchLost = true;
-      this.#replyNow(messages.TOO_MANY_WATCHED);
-    } else {
-      this.#watched = watched;
-      if (step === 1) {
-        this.#readVersions(watched, keys);
-        return;
-      }
-      for (const [index, key] of keys.entries()) watched.addVersion(key, versions[index] ?? '0');
-      this.#replyNow('+OK\r\n');
-    }
-  }
-
-  #readVersions(watched: WatchedKeys, keys: readonly Buffer[]): void {
-    const { client, owner } = this.#options;
-    const { database, protocol } = client;
-    const running = this.#beginWaiting(1);
-    watched.read(keys, {
-      ...{ router: this.#router, protocol, database, isGone: () => owner.isClosed },
-      onReply: (replies, heldBytes) => {
-        this.#isWatchLost ||= isErrorReply(replies);
-        this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running);
-      },
-    });
-    running.isHere = false;
-  }
-
-  #replyNow(reply: string): void {
+  replyNow(reply: string): void {
     const { silent } = this.#beginWaiting(1);
     this.blocked = undefined;
     this.#options.client.awaitsReplies = false;
     if (!silent) this.#options.output.emit(Buffer.from(reply), reply.length);
   }
 
-  #execute(transaction: AnyTransaction): void {
-    const { client, context, owner } = this.#options;
-    const { protocol, database } = client;
-    const watched = this.#watched;
-    // Its commands need their memory until the reply, also if the client goes.
-    this.#transaction = undefined;
-    for (const slot of transaction.slots) client.recordWrite(context.engine.shardOfSlot(slot));
+  replyLater(begin: (onReply: ReplyListener) => void): void {
     const running = this.#beginWaiting(1);
-    executeTransaction({
-      ...{ router: this.#router, transaction, watched, protocol, database },
-      keys: transaction.hasScript ? client.user.limitedKeys : undefined,
-      isGone: () => owner.isClosed,
-      hasLeft: () => client.hasLeft,
-      onReply: (replies, heldBytes) => {
-        transaction.free();
-        this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running);
-      },
+    begin((replies, heldBytes) => {
+      this.#deliver({ replies, length: replies.length, heldBytes, rest: undefined }, running);
     });
     running.isHere = false;
   }
@@ -312,7 +174,7 @@ export class AnyRunner extends CommandRunner {
     // It has waited behind another command, and would take an element for nobody.
     const ageMs = context.clock.monotonicMs() - this.arrivedMs;
     if (client.hasLeft && this.arrivedMs > 0 && ageMs > serverLimits.abandonedWriteMs) {
-      this.#replyNow(clientHasLeft);
+      this.replyNow(clientHasLeft);
       return 1;
     }
     client.lastCommand = row.name.toLowerCase();
@@ -379,7 +241,7 @@ export class AnyRunner extends CommandRunner {
   /** For a command in the reader with more keys than the engine accepts. Returns false unless it can run in steps. */
   #beginSteps(command: Uint8Array): boolean {
     const row = reader.manyKeysRow();
-    if (this.#transaction !== undefined || row === undefined) return false;
+    if (this.#transactions.isOpen || row === undefined) return false;
     const running = this.#beginWaiting(1);
     running.isHere = false;
     void runInSteps({ runner: this.#options, router: this.#router, row }, command).then((reply) =>
@@ -455,7 +317,7 @@ export class AnyRunner extends CommandRunner {
 
   override free(): void {
     super.free();
-    this.#endTransaction();
+    this.#transactions.end();
     this.#rest?.abandon();
     this.#rest = undefined;
   }

@@ -13,9 +13,9 @@ import {
 } from './cluster-call.ts';
 import { encodeCommand } from './encode-command.ts';
 
-const { clusterKeysBytesMax } = serverLimits;
+const { clusterReplyBytesMax } = serverLimits;
 const tooLong = Buffer.from(
-  `-ERR the list of clients has more than ${clusterKeysBytesMax} bytes: use a filter, or the port direct of each node\r\n`,
+  `-ERR the list of clients has more than ${clusterReplyBytesMax} bytes: use a filter, or the port direct of each node\r\n`,
 );
 
 /** One client after the other collects the lines, so their memory is bounded. */
@@ -41,7 +41,7 @@ async function collectClients(call: ClusterCall): Promise<Uint8Array> {
     const lines = reply.subarray(reply.indexOf(0x0a) + 1, -2);
     texts.push(lines);
     bytes += lines.length;
-    if (bytes > clusterKeysBytesMax) return tooLong;
+    if (bytes > clusterReplyBytesMax) return tooLong;
   }
   const head = `${call.protocol === 3 ? '=' : '$'}${bytes}\r\n`;
   return Buffer.concat([Buffer.from(head), ...texts, Buffer.from('\r\n')]);

@@ -126,7 +126,7 @@ describe('commands without keys on the port any', () => {
     await using served = await serveAny(2, { shards: 12 });
     await using client = await RawClient.connect(served.ports[0] ?? 0);
     const name = 'k'.repeat(60_000);
-    for (let index = 0; index * name.length <= serverLimits.clusterKeysBytesMax; index++) {
+    for (let index = 0; index * name.length <= serverLimits.clusterReplyBytesMax; index++) {
       await client.expect(['SET', `{${index}}${name}`, '1'], '+OK\r\n');
     }
     client.command('KEYS', '*');

@@ -35,10 +35,10 @@ import { forwardingLimits } from './limits.ts';
 import { errorOfWrite } from './partial-writes.ts';
 import { numberOf } from './split-command.ts';
 
-const { clusterKeysBytesMax } = serverLimits;
+const { clusterReplyBytesMax } = serverLimits;
 /** Only KEYS has such long replies. */
 const tooLong = Buffer.from(
-  `-ERR the matching keys have more than ${clusterKeysBytesMax} bytes: use SCAN\r\n`,
+  `-ERR the matching keys have more than ${clusterReplyBytesMax} bytes: use SCAN\r\n`,
 );
 
 /** Asks again if a shard has split, because the replies lack the keys of the new one. */
@@ -56,7 +56,7 @@ async function askAllShards(
       shards.map(async (slots) => {
         const reply = await askShard(call, slots, command);
         bytes += reply.length;
-        return bytes > clusterKeysBytesMax ? tooLong : reply;
+        return bytes > clusterReplyBytesMax ? tooLong : reply;
       }),
     );
     if (call.isGone() || replies.every(({ length }) => length > 0)) return replies;
