@@ -171,8 +171,10 @@ class BatchRun {
       if ('error' in accepted) this.results[index] = errorResult(accepted.error);
       else {
         const own = request?.$case === 'get' ? undefined : request?.value.requestId;
-        const given = isWrite(accepted.operation) ? batch.requestId : undefined;
-        this.accepted.push({ index, ready: accepted, id: requestIdOf(own, given, index) });
+        const id = isWrite(accepted.operation)
+          ? requestIdOf(own, batch.requestId, index)
+          : undefined;
+        this.accepted.push({ index, ready: accepted, id });
       }
     });
   }
@@ -267,21 +269,18 @@ class BatchRun {
       this.#setResult(one, result, staleness[i]);
       const outcome = uncommitted?.get(result.shard);
       if (outcome !== undefined) this.#commits.add(one.index, result.shard, outcome);
-      this.#record(one, result);
+      this.#record(one, result, outcome !== undefined);
     }
     for (const one of runnable.slice(executed)) this.#abandon(one);
     this.#retries.commitRecorded((shard) => uncommitted?.has(shard) === true);
     return { parked: runnable[executed], why: results[executed] };
   }
 
-  /** Stores the answer of a write that changed something, for a client that sends it again. */
-  #record({ index, ready, id }: Pending, { status, shard }: OperationResult): void {
-    const result = this.results[index];
-    if (id === undefined || result === undefined) return;
-    this.#retries.recordAnswer(shard, id, {
-      result,
-      changed: status === 'ok' && isWrite(ready.operation),
-    });
+  /** Stores the answer of a write, for a client that sends it again. */
+  #record({ index, id }: Pending, result: OperationResult, isUncommitted: boolean): void {
+    const answer = this.results[index];
+    if (id === undefined || answer === undefined) return;
+    this.#retries.recordAnswer(id, result, { answer, isUncommitted });
   }
 
   #abandon({ ready, id }: Pending): void {

@@ -1,6 +1,7 @@
 /** Tests of the gRPC services with the real engine. The other tests use an engine of maps. */
 
 import type { StatsResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
+import type { RequestId } from '@r-db/proto/generated/rdb/v1/common.ts';
 import { ErrorReason } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import {
   type BatchResponse,
@@ -26,6 +27,7 @@ import { MemoryEngine } from './testing/memory-engine.ts';
 import { writeVersion } from './tokens.ts';
 
 const shardCount = 8;
+const keyNames = ['a', 'b', 'c{x}', 'd{x}'];
 const MiB = 1024 * 1024;
 
 describe('gRPC over the engine', () => {
@@ -65,11 +67,11 @@ describe('gRPC over the engine', () => {
     });
   }
 
-  const batch = (operations: Operation[]): Promise<BatchResponse> =>
+  const batch = (operations: Operation[], requestId?: RequestId): Promise<BatchResponse> =>
     callUnary(harness.keyValue, harness.keyValue.batch, {
       operations,
       consistency: 0,
-      requestId: undefined,
+      requestId,
     });
 
   it('answers thousands of operations on all shards', async () => {
@@ -200,6 +202,26 @@ describe('gRPC over the engine', () => {
     expect(stats.shards.length).to.equal(shardCount);
   });
 
+  it('changes nothing for a repeated batch, also if its writes had no effect before', async () => {
+    let number = 1n;
+    const lists = fc.array(operationArbitrary(), { maxLength: 20 });
+    await fc.assert(
+      fc.asyncProperty(lists, lists, async (repeated, between) => {
+        number += 100n;
+        const prefix = `repeated:${number}:`;
+        const id = { session: Buffer.alloc(16), number, answeredBelow: number };
+        const writes = repeated.map((make) => make(prefix)).filter(isWrite);
+        const reads = keyNames.map((name) => getOf(prefix + name));
+        const first = await batch(writes, id);
+        await batch(between.map((make) => make(prefix)));
+        const before = await batch(reads);
+        expect(await batch(writes, id)).to.deep.equal(first);
+        expect(await batch(reads)).to.deep.equal(before);
+      }),
+      { numRuns: randomRuns(100) },
+    );
+  });
+
   it('gives the same answers as the engine of maps', async () => {
     const model = new MemoryEngine({ shards: shardCount });
     model.leadAll();
@@ -228,7 +250,7 @@ describe('gRPC over the engine', () => {
 
 /** Operations on few keys, so that they affect each other. */
 function operationArbitrary(): fc.Arbitrary<(prefix: string) => Operation> {
-  const name = fc.constantFrom('a', 'b', 'c{x}', 'd{x}');
+  const name = fc.constantFrom(...keyNames);
   const value = fc.oneof(
     fc.constantFrom('', '1', '-7', '9223372036854775807', 'text'),
     fc.string({ maxLength: 100 }),
@@ -293,6 +315,10 @@ function text(bytes: Uint8Array | undefined): string {
 
 function op(request: Operation['request']): Operation {
   return { request };
+}
+
+function isWrite({ request }: Operation): boolean {
+  return request?.$case === 'touch' ? request.value.expiry !== undefined : request?.$case !== 'get';
 }
 
 function getOf(key: string): Operation {

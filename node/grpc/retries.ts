@@ -6,6 +6,7 @@ import type { RequestId as WireRequestId } from '@r-db/proto/generated/rdb/v1/co
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { OperationResult as WireResult } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
+import type { OperationResult } from '../engine/typed-operations.ts';
 import type { RequestId } from '../replication/core/session-table.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { operationError } from './status.ts';
@@ -58,18 +59,23 @@ export class Retries {
     return serving.role === 'leader' && serving.writable;
   }
 
-  /** Called for an executed write. Its answer is stored only if it changed something. */
+  /**
+   * Stores the answer of a write, also if it changed nothing. Otherwise its repetition would run after
+   * later writes, and could undo them. `isUncommitted`: the write has seen the open batch of its shard.
+   */
   recordAnswer(
-    shard: number,
     id: RequestId,
-    { result, changed }: { result: WireResult; changed: boolean },
-  ) {
+    { shard, status }: OperationResult,
+    { answer, isUncommitted }: { readonly answer: WireResult; readonly isUncommitted: boolean },
+  ): void {
     const sessions = this.#context.sessions(shard);
-    if (changed) {
-      sessions?.recordAnswer(id, WireResult.encode(result).finish());
+    if (status === 'not-leader' || status === 'not-enough-in-sync') {
+      sessions?.abandonRequest(id);
+    } else if (status === 'ok' || isUncommitted) {
+      sessions?.recordAnswer(id, WireResult.encode(answer).finish());
       this.#recorded.add(shard);
     } else {
-      sessions?.abandonRequest(id);
+      sessions?.deferAnswer(id, WireResult.encode(answer).finish());
     }
   }
 

@@ -165,6 +165,8 @@ export const limits = {
    * recently ends.
    */
   sessionBytesMax: 2 * 1024 * 1024,
+  /** Part of these bytes for answers that wait for the next entry. More: that entry ends many sessions at once. */
+  deferredAnswersShare: 0.25,
   /** Milliseconds by which a client's clock can be ahead when its session begins. */
   sessionAheadMaxMs: 600_000,
   /**

@@ -1,3 +1,15 @@
+import type { SessionState } from './session-codec.ts';
+
+/** The approximate memory of a session and of a result, in addition to their bytes. */
+export const sessionBytes = 200;
+export const resultBytes = 64;
+
+export function sizeOf({ results }: SessionState): number {
+  let bytes = sessionBytes;
+  for (const result of results.values()) bytes += resultBytes + (result?.length ?? 0);
+  return bytes;
+}
+
 /**
  * The memory that the sessions of all shards of a node share. While they use more, each shard may
  * keep only its share.

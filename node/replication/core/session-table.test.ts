@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { limits } from './limits.ts';
+import { SessionMemory } from './session-memory.ts';
 import { type RequestId, type SessionBounds, Sessions } from './session-table.ts';
 
 const nowMs = 1_800_000_000_000;
@@ -32,6 +33,65 @@ function commit(sessions: Sessions, engine = 'engine'): Uint8Array {
   sessions.commitSealed();
   return content;
 }
+
+describe('answers of writes that changed nothing', () => {
+  const answered = { kind: 'answered', result: bytesOf('none') };
+
+  function defer(sessions: Sessions, request: RequestId): void {
+    expect(sessions.beginRequest(request, nowMs).kind).to.equal('new');
+    sessions.deferAnswer(request, bytesOf('none'));
+  }
+
+  it('are final at once, and reach followers with the next entry that commits', () => {
+    const [leader, follower] = [new Sessions(), new Sessions()];
+    defer(leader, id(1, 1));
+    expect(leader.beginRequest(id(1, 1), nowMs)).to.deep.equal(answered);
+    leader.sealEntry(bytesOf('engine'), nowMs);
+    leader.rollBackSealed();
+    follower.applyEntry(commit(leader));
+    expect(follower.beginRequest(id(1, 1), nowMs)).to.deep.equal(answered);
+    expect(follower.encode()).to.deep.equal(leader.encode());
+    expect(commit(leader)).to.deep.equal(bytesOf('engine'));
+  });
+
+  it('keep their session from ending in the entry that stores them', () => {
+    const sessions = new Sessions({ ...limits, sessionsMax: 2 });
+    for (const name of [1, 2]) write(sessions, id(name, 1), 'one');
+    commit(sessions);
+    defer(sessions, id(1, 2));
+    write(sessions, id(3, 1), 'one');
+    commit(sessions);
+    const kinds = [1, 2].map((name) => sessions.beginRequest(id(name, 1), nowMs).kind);
+    expect(kinds).to.deep.equal(['answered', 'ended']);
+  });
+
+  it('end if the client has them, or if their session has too many', () => {
+    const [leader, follower] = [new Sessions({ ...limits, sessionResultsMax: 2 }), new Sessions()];
+    for (const number of [1, 2, 3]) defer(leader, id(1, number));
+    for (const number of [1, 2]) defer(leader, id(2, number, number));
+    const findKinds = (sessions: Sessions) =>
+      [id(1, 1), id(1, 2), id(2, 1)].map((one) => sessions.beginRequest(one, nowMs).kind);
+    expect(findKinds(leader)).to.deep.equal(['ended', 'answered', 'ended']);
+    follower.applyEntry(commit(leader));
+    expect(findKinds(follower)).to.deep.equal(['ended', 'answered', 'ended']);
+  });
+
+  it('are known to a shard that is split off', () => {
+    const [parent, child] = [new Sessions(), new Sessions()];
+    defer(parent, id(1, 1));
+    child.inherit(parent);
+    expect(child.beginRequest(id(1, 1), nowMs)).to.deep.equal(answered);
+  });
+
+  it('use bounded memory, and free it when the leadership ends', () => {
+    const memory = new SessionMemory({ bytesMax: 1_000_000, shards: 1 });
+    const sessions = new Sessions({ ...limits, sessionBytesMax: 8_000 }, memory);
+    for (let name = 0; name < 200; name++) defer(sessions, id(name, 1));
+    expect(memory.bytes).to.be.within(1_000, 2_000);
+    sessions.dropGathered();
+    expect(memory.bytes).to.equal(0);
+  });
+});
 
 describe('sessions', () => {
   it('keep no view of the request that began them', () => {

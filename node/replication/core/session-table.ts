@@ -5,7 +5,7 @@
  * A write with a request ID goes through `beginRequest`, its execution, and `recordAnswer`. The
  * record is part of the batch's log entry, beside the engine's bytes (session-codec.ts). When the
  * entry commits, every replica stores the answer. So each later leader knows the answers of all
- * committed writes, and nothing of others.
+ * committed writes, and nothing of others. A write that changes nothing uses `deferAnswer`.
  *
  * The leader decides which sessions and answers are forgotten, and writes this into the entry.
  * Replicas with the same entries therefore have equal tables, even if their limits differ. A
@@ -17,6 +17,7 @@
  */
 
 import { assert } from './assert.ts';
+import { DeferredAnswers } from './deferred-answers.ts';
 import { limits } from './limits.ts';
 import {
   decodeTable,
@@ -30,7 +31,7 @@ import {
   startMsOf,
   unframe,
 } from './session-codec.ts';
-import type { SessionMemory } from './session-memory.ts';
+import { resultBytes, type SessionMemory, sessionBytes, sizeOf } from './session-memory.ts';
 
 export type { RequestId } from './session-codec.ts';
 
@@ -64,6 +65,7 @@ export class Sessions {
   /** The start times of the early sessions, by their keys. Undefined: they must be searched in the table. */
   #early: Map<string, number> | undefined;
   #gathered: SessionRecord[] = [];
+  readonly #deferred: DeferredAnswers;
   #out: Section | undefined;
   #endedBeforeMs = 0;
   /** The value of `endedBefore` in the last entry. Followers know no newer one. */
@@ -75,6 +77,7 @@ export class Sessions {
   constructor(bounds: SessionBounds = limits, memory?: SessionMemory) {
     this.#bounds = bounds;
     this.#memory = memory;
+    this.#deferred = new DeferredAnswers(bounds.sessionResultsMax, memory);
   }
 
   get #bytes(): number {
@@ -131,12 +134,8 @@ export class Sessions {
     if (this.#out?.ended.includes(key) === true) return { kind: 'pending' };
     const known = this.#table.get(key);
     if (number < answeredBelow || !this.#mayBegin(session, known, wallMs)) return { kind: 'ended' };
-    if (known !== undefined) {
-      if (number < known.answeredBelow) return { kind: 'ended' };
-      const result = known.results.get(number);
-      if (result !== undefined) return { kind: 'answered', result };
-      if (known.results.has(number)) return { kind: 'ended' };
-    }
+    const found = findAnswer(known, number) ?? findAnswer(this.#deferred.findSession(key), number);
+    if (found !== undefined) return found;
     if (isEarly(session, wallMs) && !this.#admitEarly(key, session, wallMs)) {
       return { kind: 'ended' };
     }
@@ -179,6 +178,18 @@ export class Sessions {
     return true;
   }
 
+  /** Records the answer of a write that changed nothing, and saw only committed data. It is final at once. */
+  deferAnswer(id: RequestId, result: Uint8Array): void {
+    const key = sessionKey(id.session);
+    if (this.#pending.get(key)?.get(id.number) !== 'begun') return;
+    this.#clearPending(key, id.number);
+    this.#deferRecord({ ...id, key, result: this.keepsAnswer(result) ? result : undefined });
+  }
+
+  #deferRecord(record: SessionRecord): void {
+    this.#deferred.addRecord(record, this.#bytesMax * limits.deferredAnswersShare);
+  }
+
   /** Whether an answer is short enough to be stored for a repeated request. */
   keepsAnswer(result: Uint8Array): boolean {
     return result.length <= this.#bounds.sessionResultBytesMax;
@@ -199,6 +210,7 @@ export class Sessions {
     // The normal case: there are no new answers, and followers know `endedBefore`.
     if (
       this.#gathered.length === 0 &&
+      this.#deferred.isEmpty &&
       this.#endedBeforeSentMs === this.#endedBeforeMs &&
       !this.#exceedsBounds
     ) {
@@ -226,8 +238,15 @@ export class Sessions {
     const out = this.#out;
     if (out === undefined) return;
     this.#out = undefined;
-    this.#applySection(out);
-    for (const { key, number } of out.records) this.#clearPending(key, number);
+    this.#commitSection(out);
+  }
+
+  #commitSection(section: Section): void {
+    this.#applySection(section);
+    for (const { key, number } of section.records) {
+      this.#clearPending(key, number);
+      this.#deferred.removeRecord(key, number);
+    }
   }
 
   /**
@@ -240,6 +259,7 @@ export class Sessions {
 
   /** A leadership ended. Requests that are in no sealed batch were never executed. */
   dropGathered(): void {
+    this.#deferred.clear();
     this.#gathered = [];
     for (const [key, numbers] of this.#pending) {
       for (const [number, state] of numbers) if (state !== 'out') this.#clearPending(key, number);
@@ -248,9 +268,7 @@ export class Sessions {
 
   /** The engine commits alone, so all recorded answers are committed as well. */
   commitAlone(wallMs: number): void {
-    const section = this.#sealGathered(wallMs);
-    this.#applySection(section);
-    for (const { key, number } of section.records) this.#clearPending(key, number);
+    this.#commitSection(this.#sealGathered(wallMs));
   }
 
   /**
@@ -260,6 +278,8 @@ export class Sessions {
   applyEntry(content: Uint8Array): Uint8Array {
     const { engine, section } = unframe(content);
     this.#early = undefined;
+    // The entry can end their sessions.
+    if (!this.#deferred.isEmpty) this.#deferred.clear();
     if (section !== undefined) this.#applySection(section);
     return engine;
   }
@@ -294,12 +314,14 @@ export class Sessions {
       this.#table.set(key, state);
       this.#bytes += sizeOf(state);
     }
+    for (const record of parent.#deferred.listRecords()) this.#deferRecord(record);
   }
 
   /** The copy is replaced, so all sessions are removed. */
   clear(): void {
     this.#table.clear();
     this.#pending.clear();
+    this.#deferred.clear();
     this.#early = undefined;
     this.#gathered = [];
     this.#out = undefined;
@@ -323,7 +345,10 @@ export class Sessions {
   /** Returns the gathered answers, and the sessions that must end to make room for them. */
   #sealGathered(wallMs: number): Section {
     let endedBeforeMs = this.#endedBeforeMs;
-    const records = this.#gathered.map((record) => this.#boundResults(record));
+    const deferred = this.#deferred.listRecords();
+    // Their sessions must not end in the entry that stores them.
+    for (const { key, number } of deferred) this.#setPending(key, number, 'gathered');
+    const records = [...deferred, ...this.#gathered].map((record) => this.#boundResults(record));
     this.#gathered = [];
     const fresh = new Set<string>();
     let bytes = this.#bytes;
@@ -428,15 +453,14 @@ export class Sessions {
   }
 }
 
-/** The approximate memory of a session and of a result, in addition to their bytes. */
-const sessionBytes = 200;
-const resultBytes = 64;
-
 const isEarly = (session: Uint8Array, wallMs: number): boolean =>
   startMsOf(session) > wallMs + limits.sessionEarlyMs;
 
-function sizeOf({ results }: SessionState): number {
-  let bytes = sessionBytes;
-  for (const result of results.values()) bytes += resultBytes + (result?.length ?? 0);
-  return bytes;
+/** Returns undefined if the session knows nothing about the number. */
+function findAnswer(state: SessionState | undefined, number: number): Found | undefined {
+  if (state === undefined) return undefined;
+  if (number < state.answeredBelow) return { kind: 'ended' };
+  const result = state.results.get(number);
+  if (result !== undefined) return { kind: 'answered', result };
+  return state.results.has(number) ? { kind: 'ended' } : undefined;
 }
