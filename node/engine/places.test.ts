@@ -167,6 +167,31 @@ describe('places', () => {
     expectNoLeak(harness);
   });
 
+  for (const degrees of [0.001, 0.1, 3]) {
+    it(`are found from every direction and distance, in a dense area of ${degrees} degrees`, () => {
+      const harness = makeHarness();
+      const random = seededRandom(7);
+      const makePlace = (name: string, size: number): Place => ({
+        name,
+        longitude: inTile(11.25 + (random() - 0.5) * size, 180),
+        latitude: inTile(52.5 + (random() - 0.5) * Math.min(size, 60), 85.05112878),
+      });
+      const places = Array.from({ length: 100_000 }, (_, index) => makePlace(`${index}`, degrees));
+      addPlaces(harness, places);
+      for (let turn = 0; turn < 120; turn++) {
+        const center = makePlace('', degrees * 100 ** random());
+        const count = [1, 100, engineLimits.placesFoundMax / 2][turn % 3] ?? 1;
+        const area = turn % 2 === 0 ? 'BYRADIUS 20000 km' : 'BYBOX 50000 50000 km';
+        const search = `GEOSEARCH k FROMLONLAT ${center.longitude} ${center.latitude} ${area} COUNT ${count}`;
+        const names = texts(ask(harness, search));
+        expect(names.length, search).to.equal(count);
+        const last = metresBetween(center, places[Number(names.at(-1))] as Place);
+        const nearer = places.filter((place) => metresBetween(center, place) < last - 1e-6);
+        expect(nearer.length, search).to.be.lessThan(count);
+      }
+    });
+  }
+
   it('can be stored over their own key, and in transactions', () => {
     const harness = makeHarness();
     ask(harness, sicily);

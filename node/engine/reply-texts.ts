@@ -173,7 +173,7 @@ export const messages = {
   RADIUS_STORE: '-ERR STORE option in GEORADIUS',
   SEARCH_STORE: '-ERR GEOSEARCHSTORE',
   STORE_OPTIONS: ' is not compatible with WITHDIST, WITHHASH and WITHCOORD options\r\n',
-  LONG_PLACES: `-ERR a search may find at most ${engineLimits.placesFoundMax} members: use a smaller area, or COUNT with at most ${engineLimits.placesFoundMax / 2}\r\n`,
+  LONG_PLACES: `-ERR a search may find at most ${engineLimits.placesFoundMax} members: use a smaller area, or COUNT with at most ${engineLimits.placesFoundMax / 2} and without DESC\r\n`,
   HASH_INTEGER: '-ERR hash value is not an integer\r\n',
   HASH_FLOAT: '-ERR hash value is not a float\r\n',
   INFINITE: '-ERR value is NaN or Infinity\r\n',

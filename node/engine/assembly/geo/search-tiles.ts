@@ -259,9 +259,12 @@ function isBeyond(search: Search, south: f64, north: f64, gap: f64, work: usize)
   const angle = search.bound / EARTH_RADIUS;
   const center = search.latitude * RADIANS;
   if (angle < SMALL_ANGLE) {
-    // The shortest way to a meridian meets it at a right angle. This is more exact for short distances.
-    const nearest = gap < Math.PI / 2 ? cosine(center, work) * sine(gap, work) : 1;
-    return nearest > sine(angle, work) * MARGIN + MARGIN_METRES / EARTH_RADIUS;
+    // The haversine formula is more exact for short distances. Each of its terms gets its lowest value.
+    const along = sine(max(max(south - center, center - north), 0) / 2, work);
+    const across = sine(gap / 2, work);
+    const cosines = cosine(center, work) * cosine(max(abs(south), abs(north)), work);
+    const nearest = Math.sqrt(along * along + cosines * across * across);
+    return nearest > sine(angle / 2, work) * MARGIN + MARGIN_METRES / EARTH_RADIUS;
   }
   if (angle >= Math.PI) return false;
   // The cosine of the distance to a latitude is `a * sin(latitude) + b * cos(latitude)`.
