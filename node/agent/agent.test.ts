@@ -248,6 +248,7 @@ describe('agent', () => {
     await node.topology(allLed);
     server.setOutage('frozen');
     expect(await node.agent.shutdown(50)).to.equal(false);
+    expect(node.log.lines.join()).to.contain('warn still handing over shards');
     expect(node.leads).to.have.length(shardCount);
   });
 

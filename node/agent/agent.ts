@@ -269,10 +269,18 @@ export class Agent implements AsyncDisposable {
     for (const thread of this.#threads) sendOrder(thread, { kind: 'shutdown' });
     this.#checkStopped();
     const { promise: late, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#options.scheduler.after(graceMs, resolve);
+    const { scheduler, log } = this.#options;
+    const cancel = scheduler.after(graceMs, resolve);
+    const cancelWarning = scheduler.after(Math.min(limits.slowShutdownMs, graceMs / 2), () =>
+      log.warn(
+        { graceMs },
+        'still handing over shards: this needs the API server, and other nodes that are in sync',
+      ),
+    );
     const ended = this.#allStopped.promise.then(() => this.#nodeLease.recordEnd());
     await Promise.race([ended, late]);
     cancel();
+    cancelWarning();
     return this.#threads.every(({ stopped }) => stopped);
   }
 

@@ -43,6 +43,8 @@ export const limits = {
   questionTimeoutMs: 1_500,
   /** Simultaneous queries to the replication home. One operator sends one at a time. */
   questionsMax: 16,
+  /** A shutdown that takes longer logs what it waits for. Hand-overs normally take milliseconds. */
+  slowShutdownMs: 10_000,
   /**
    * Remembered earlier starts of this pod. If a pod crashes more often in a row, the operator
    * resets its shards.
