@@ -9,7 +9,8 @@ import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
 import { importKeys } from '../import/import-keys.ts';
 import { ImportReport } from '../import/import-report.ts';
 import { findMasters, importMasters } from '../import/import-server.ts';
-import { pauseMs, progressMs, shownKeyBytes } from '../import/limits.ts';
+import { parseName } from '../import/key-names.ts';
+import { pauseMs, progressMs, shownKeyBytes, shownKeysMax } from '../import/limits.ts';
 import { hasFurtherData, laterWrites, versionOf } from '../import/rdb-file.ts';
 import { readOrders, serveProgress, summarizeProgress } from '../import/serve-progress.ts';
 import { isSourceAddress, parseSourceAddress } from '../import/source-address.ts';
@@ -257,10 +258,15 @@ function showReport(output: Output, report: ImportReport, ms: number): void {
   showProblems(output, report);
 }
 
-function showProblems(output: Output, { problems }: ImportReport): void {
+const quoteKey = (key: Buffer): string => `"${printable(key.subarray(0, shownKeyBytes))}"`;
+
+function showProblems(output: Output, { problems, missing }: ImportReport): void {
+  for (const name of [...missing.keys()].slice(0, shownKeysMax)) {
+    const { database, key } = parseName(name);
+    output.error(`missing in database ${database}: ${quoteKey(key)}`);
+  }
   for (const { reason, count, example } of problems) {
-    const key =
-      example === undefined ? '' : `, such as "${printable(example.subarray(0, shownKeyBytes))}"`;
+    const key = example === undefined ? '' : `, such as ${quoteKey(example)}`;
     output.error(`not imported: ${count}${key}: ${reason}`);
   }
 }

@@ -13,6 +13,8 @@ export const commandOverheadBytes = MiB;
 export const wordFrameBytes = 16;
 /** Refused keys whose names an import remembers. Further ones stay in its report, even if they are corrected. */
 export const missingKeysMax = 100_000;
+/** Refused keys that a report lists. More would hide its other lines. */
+export const shownKeysMax = 100;
 /** Time between two copies of refused keys that have changed. They are long, so each copy delays the source. */
 export const missingRetryMs = 30_000;
 /** The highest expiry of a key that a cluster accepts, as Unix time. */

@@ -69,6 +69,7 @@ describe('an import of a key that is too long', function () {
   it('leaves no part after a scan', async () => {
     const { err } = await importServer(listWith(2), { refusesReplicas: true });
     expect(err).to.contain('not imported: 1, such as "big"');
+    expect(err).to.contain('missing in database 0: "big"');
     expect(await readKeys()).to.equal('');
   });
 
