@@ -9,7 +9,7 @@ import { changeKinds, eventBits, eventModes, firstChangeKind } from './event-cod
 import { engineLimits } from './limits.ts';
 import { operationKinds, operationStatuses } from './operation-codes.ts';
 import { commands } from './redis-commands.ts';
-import { messagePlaces } from './reply-texts.ts';
+import { limitErrors, messagePlaces } from './reply-texts.ts';
 import { addressOfWord, keyRingsAddress, sharedWords } from './shared-words.ts';
 import { ParkReason, Stop } from './types.ts';
 
@@ -224,6 +224,7 @@ export function constantsSource(variant: BuildVariant = {}): string {
     constant(`MESSAGE_${name}`, 'u32', offset);
     constant(`MESSAGE_${name}_LENGTH`, 'u32', text.length);
   }
+  constant('LIMIT_ERRORS_END', 'u32', Object.values(limitErrors).join('').length);
   constant('CMD_NAMES_OFFSET', 'u32', commandNamesOffset());
   const { offset = 0, name = '' } = commandNamePlaces().at(-1) ?? {};
   constant('TEXT_BYTES', 'u32', offset + 1 + name.length);

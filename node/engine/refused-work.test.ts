@@ -36,20 +36,31 @@ describe('a command that fails after much work', () => {
     'XREADGROUP GROUP g c STREAMS x {x}absent > >',
     'SUNION s s',
     'ZUNION 2 z z',
-    'ZPOPMIN z 10000',
     'ZRANGE wide 0 -1',
     'LRANGE long 0 -1',
-    'LPOP long 1000',
     'SORT_RO {w}list BY {w}* ALPHA',
   ]) {
     it(`counts towards the limit of its transaction: ${line}`, () => {
-      const transaction = (commands: number): string => {
-        run(harness, ['MULTI']);
-        for (let index = 0; index < commands; index++) run(harness, line.split(' '));
-        return run(harness, ['EXEC']);
-      };
-      expect(transaction(2)).to.match(/^\*2\r\n-/);
-      expect(transaction(50)).to.match(/^-ERR a transaction may have at most/);
+      expect(repeatInTransaction(line, 2)).to.match(/^\*2\r\n-/);
+      expect(repeatInTransaction(line, 50)).to.match(/^-ERR a transaction may have at most/);
     });
+  }
+
+  for (const line of ['ZPOPMIN z 10000', 'LPOP long 1000']) {
+    it(`ends a transaction that writes: ${line}`, () => {
+      expect(repeatInTransaction(line, 50)).to.match(/^-EXECABORT .* a command may use at most/);
+    });
+  }
+
+  it('keeps a transaction from deleting what it could not return', () => {
+    for (const line of ['MULTI', 'LRANGE long 0 -1', 'DEL long']) run(harness, line.split(' '));
+    expect(run(harness, ['EXEC'])).to.match(/^-EXECABORT /);
+    expect(run(harness, ['LLEN', 'long'])).to.equal(':1000\r\n');
+  });
+
+  function repeatInTransaction(line: string, count: number): string {
+    run(harness, ['MULTI']);
+    for (let index = 0; index < count; index++) run(harness, line.split(' '));
+    return run(harness, ['EXEC']);
   }
 });

@@ -5,7 +5,54 @@
  */
 import { engineLimits } from './limits.ts';
 
+/**
+ * Errors for commands that Redis would execute. Applications don't expect them, so they undo the whole transaction or
+ * script. Otherwise, DEL and RPUSH would delete a list without replacing it.
+ */
+export const limitErrors = {
+  STRING_TOO_LONG: '-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n',
+  KEY_TOO_LONG: '-ERR key exceeds the maximum allowed size\r\n',
+  VALUE_TOO_LONG: '-ERR value exceeds the maximum allowed size\r\n',
+  OLD_NODES:
+    "-ERR some nodes have an older version, which can't store this type or database: upgrade them first\r\n",
+  LONG_SOURCES: `-ERR the sources of BITOP may have at most ${engineLimits.bitSourcesMax} times the maximum length of a value: combine fewer\r\n`,
+  TOO_MANY_HYPER_LOG_LOGS: `-ERR PFCOUNT and PFMERGE may have at most ${engineLimits.hyperLogLogsMax} keys: send several\r\n`,
+  KEYS_IN_TRANSACTION:
+    '-ERR KEYS in a transaction needs a pattern that begins with a {tag}, or another database than 0\r\n',
+  LONG_KEYS: `-ERR KEYS in a transaction can only search ${engineLimits.listedKeysMax} keys, or fewer with a long pattern: send it before MULTI\r\n`,
+  LONG_KEYS_IN_SCRIPT: `-ERR KEYS in a script can only search ${engineLimits.scriptListedKeysMax} keys, or fewer with a long pattern: give the application a database of its own\r\n`,
+  OTHER_DATABASE:
+    '-ERR databases have different slots: use MOVE or COPY on the port any, outside of MULTI and scripts\r\n',
+  LCS_TOO_LONG: '-ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len\r\n',
+  LCS_RANGES: '-ERR the reply has too many ranges: use MINMATCHLEN\r\n',
+  LONG_READ: `-ERR the elements have more than ${Math.floor((engineLimits.readPagesMax * engineLimits.collectionPageBytes) / 1_000_000)} MB together, which is too long for one reply: use HSCAN or SSCAN\r\n`,
+  LONG_PAGE: `-ERR elements with similar hashes may have at most ${engineLimits.pageBytesMax} bytes together: use strings for long values\r\n`,
+  MANY_PAGES:
+    '-ERR the command would rewrite too many long elements, and was undone: name fewer of them at once\r\n',
+  LONG_ELEMENT: `-ERR an element, or a field with its value, may have at most ${engineLimits.collectionBytesMax} bytes: use a string for a longer value\r\n`,
+  LONG_COPY: `-ERR COPY makes at most ${engineLimits.copiedPagesMax} records, and this key has more, as each long element is one: copy its elements with several commands\r\n`,
+  LONG_LIST: `-ERR a command may use at most ${engineLimits.listedElementsMax} elements, or ${engineLimits.listedElementsMax / 2} with values or scores, and ${engineLimits.listedBytesMax} bytes at once: use several commands, for example with LRANGE, HSCAN, SSCAN, ZSCAN or XRANGE\r\n`,
+  LONG_SEARCH: `-ERR a command may search at most ${engineLimits.searchedElementsMax} elements of a list: search for one that is nearer to its end, or use MAXLEN\r\n`,
+  LONG_REMOVAL: `-ERR a command may remove at most ${engineLimits.removedMembersMax} members of a sorted set, if more than that stay: remove fewer, for example with ZREMRANGEBYRANK\r\n`,
+  LONG_RANDOM_REPLY: `-ERR random elements may be at most ${engineLimits.randomElementsMax}, or ${engineLimits.randomLookupsMax} of a long collection, with ${engineLimits.randomReplyBytesMax} bytes: request fewer\r\n`,
+  LONG_PATTERN: '-ERR the pattern would take too long: use a shorter one, or a smaller COUNT\r\n',
+  LONG_OPERATION: `-ERR the combined sets may have at most ${engineLimits.setOperationElementsMax} members, with ${engineLimits.combinedBytesMax} bytes: combine fewer\r\n`,
+  LONG_SORT: `-ERR SORT may order and return at most ${engineLimits.sortedElementsMax} elements, with ${engineLimits.sortedBytesMax} bytes, and read ${engineLimits.sortedLookupsMax} other values: sort fewer, or use shorter patterns\r\n`,
+  LONG_SCORE_OPERATION: `-ERR the combined sorted sets may have at most ${engineLimits.scoreOperationElementsMax} members, with ${engineLimits.combinedBytesMax} bytes: combine fewer\r\n`,
+  LONG_PLACES: `-ERR a search may find at most ${engineLimits.placesFoundMax} members: use a smaller area, or COUNT with at most ${engineLimits.placesFoundMax / 2} and without DESC\r\n`,
+  LONG_STREAM: `-ERR a stream may have at most ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} short or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} long entries, ${(engineLimits.commandArgumentsMax - 3) / 2} fields with ${engineLimits.streamEntryBytesMax} bytes in an entry, and ${engineLimits.collectionBytesMax} bytes for all groups: trim it with MAXLEN or MINID, and acknowledge its entries\r\n`,
+  FULL_STREAM: `-ERR the stream is full: it may have about ${engineLimits.streamSegmentsMax} pages, which hold ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} entries with ${(engineLimits.streamSegmentsMax * engineLimits.streamSegmentBytesMax) / 2 ** 20} MiB together, or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} entries with ${(engineLimits.streamSegmentsMax * engineLimits.streamEntryOffsetBytesMax) / 2 ** 30} GiB: trim it with MAXLEN or MINID, well below its current length\r\n`,
+  LONG_STREAM_ENTRY: `-ERR an entry of a stream may have at most ${engineLimits.streamEntryBytesMax} bytes, and not more than a value: split it\r\n`,
+  LONG_STREAM_GROUPS: `-ERR the groups of a stream may have at most ${engineLimits.collectionBytesMax} bytes with their consumers and pending entries, and not more than a value: use XACK, XGROUP DELCONSUMER or XGROUP DESTROY\r\n`,
+  LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} fields and values: use a smaller COUNT\r\n`,
+  LONG_XREADGROUP: `-ERR the groups of the streams may have at most ${engineLimits.readGroupsBytesMax} bytes together: read fewer streams\r\n`,
+  REPEATED_STREAM:
+    '-ERR the reply is too long for a key that is repeated: name each stream once\r\n',
+} as const;
+
 export const messages = {
+  // They must come first, because the engine recognises them by their offsets.
+  ...limitErrors,
   WRONG_ARITY: "-ERR wrong number of arguments for '",
   COMMAND_END: "' command\r\n",
   SYNTAX: '-ERR syntax error\r\n',
@@ -15,14 +62,9 @@ export const messages = {
   OVERFLOW: '-ERR increment or decrement would overflow\r\n',
   DECREMENT_OVERFLOW: '-ERR decrement would overflow\r\n',
   INVALID_EXPIRE: "-ERR invalid expire time in '",
-  STRING_TOO_LONG: '-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n',
   OFFSET: '-ERR offset is out of range\r\n',
-  KEY_TOO_LONG: '-ERR key exceeds the maximum allowed size\r\n',
-  VALUE_TOO_LONG: '-ERR value exceeds the maximum allowed size\r\n',
   OUT_OF_MEMORY: "-OOM command not allowed when used memory > 'maxmemory'.\r\n",
   TOO_MANY_ARGUMENTS: `-ERR a command may have at most ${engineLimits.commandArgumentsMax - 1} arguments: send several\r\n`,
-  OLD_NODES:
-    "-ERR some nodes have an older version, which can't store this type or database: upgrade them first\r\n",
   NO_REPLICAS: '-NOREPLICAS Not enough good replicas to write.\r\n',
   CROSS_SLOT: "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
   MOVED: '-MOVED ',
@@ -52,14 +94,12 @@ export const messages = {
   BIT_VALUE: '-ERR bit is not an integer or out of range\r\n',
   BIT_ARGUMENT: '-ERR The bit argument must be 1 or 0.\r\n',
   BIT_NOT_SOURCES: '-ERR BITOP NOT must be called with a single source key.\r\n',
-  LONG_SOURCES: `-ERR the sources of BITOP may have at most ${engineLimits.bitSourcesMax} times the maximum length of a value: combine fewer\r\n`,
   FIELD_TYPE:
     '-ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.\r\n',
   FIELD_OVERFLOW: '-ERR Invalid OVERFLOW type specified\r\n',
   FIELD_READ_ONLY: '-ERR BITFIELD_RO only supports the GET subcommand\r\n',
   NOT_A_HYPER_LOG_LOG: '-WRONGTYPE Key is not a valid HyperLogLog string value.\r\n',
   CORRUPTED_HYPER_LOG_LOG: '-INVALIDOBJ Corrupted HLL object detected\r\n',
-  TOO_MANY_HYPER_LOG_LOGS: `-ERR PFCOUNT and PFMERGE may have at most ${engineLimits.hyperLogLogsMax} keys: send several\r\n`,
   QUEUED: '+QUEUED\r\n',
   EXEC_WITHOUT_MULTI: '-ERR EXEC without MULTI\r\n',
   DISCARD_WITHOUT_MULTI: '-ERR DISCARD without MULTI\r\n',
@@ -69,10 +109,6 @@ export const messages = {
   WATCH_IN_TRANSACTION: '-ERR WATCH inside MULTI is not allowed\r\n',
   SELECT_IN_TRANSACTION:
     '-ERR a transaction works in one database: SELECT another one before MULTI\r\n',
-  KEYS_IN_TRANSACTION:
-    '-ERR KEYS in a transaction needs a pattern that begins with a {tag}, or another database than 0\r\n',
-  LONG_KEYS: `-ERR KEYS in a transaction can only search ${engineLimits.listedKeysMax} keys, or fewer with a long pattern: send it before MULTI\r\n`,
-  LONG_KEYS_IN_SCRIPT: `-ERR KEYS in a script can only search ${engineLimits.scriptListedKeysMax} keys, or fewer with a long pattern: give the application a database of its own\r\n`,
   EXEC_ABORT: '-EXECABORT Transaction discarded because of previous errors.\r\n',
   EXEC_BECAUSE: '-EXECABORT Transaction discarded because of: ',
   EXEC_ARGUMENTS: "wrong number of arguments for 'exec' command\r\n",
@@ -108,13 +144,9 @@ export const messages = {
   NO_SUCH_KEY: '-ERR no such key\r\n',
   SAME_OBJECTS: '-ERR source and destination objects are the same\r\n',
   DATABASE: '-ERR DB index is out of range\r\n',
-  OTHER_DATABASE:
-    '-ERR databases have different slots: use MOVE or COPY on the port any, outside of MULTI and scripts\r\n',
   WRONG_TYPE: '-WRONGTYPE Operation against a key holding the wrong kind of value\r\n',
   LCS_TYPES: '-ERR The specified keys must contain string values\r\n',
   LCS_OPTIONS: '-ERR If you want both the length and indexes, please just use IDX.\r\n',
-  LCS_TOO_LONG: '-ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len\r\n',
-  LCS_RANGES: '-ERR the reply has too many ranges: use MINMATCHLEN\r\n',
   NO_FREQUENCY:
     '-ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.\r\n',
   NO_IDLE_TIME:
@@ -129,20 +161,7 @@ export const messages = {
   INVALID_FREQUENCY: '-ERR Invalid FREQ value, must be >= 0 and <= 255\r\n',
   PAYLOAD: '-ERR DUMP payload version or checksum are wrong\r\n',
   BAD_DATA: '-ERR Bad data format\r\n',
-  LONG_READ: `-ERR the elements have more than ${Math.floor((engineLimits.readPagesMax * engineLimits.collectionPageBytes) / 1_000_000)} MB together, which is too long for one reply: use HSCAN or SSCAN\r\n`,
-  LONG_PAGE: `-ERR elements with similar hashes may have at most ${engineLimits.pageBytesMax} bytes together: use strings for long values\r\n`,
-  MANY_PAGES:
-    '-ERR the command would rewrite too many long elements, and was undone: name fewer of them at once\r\n',
-  LONG_ELEMENT: `-ERR an element, or a field with its value, may have at most ${engineLimits.collectionBytesMax} bytes: use a string for a longer value\r\n`,
-  LONG_COPY: `-ERR COPY makes at most ${engineLimits.copiedPagesMax} records, and this key has more, as each long element is one: copy its elements with several commands\r\n`,
-  LONG_LIST: `-ERR a command may use at most ${engineLimits.listedElementsMax} elements, or ${engineLimits.listedElementsMax / 2} with values or scores, and ${engineLimits.listedBytesMax} bytes at once: use several commands, for example with LRANGE, HSCAN, SSCAN, ZSCAN or XRANGE\r\n`,
-  LONG_SEARCH: `-ERR a command may search at most ${engineLimits.searchedElementsMax} elements of a list: search for one that is nearer to its end, or use MAXLEN\r\n`,
-  LONG_REMOVAL: `-ERR a command may remove at most ${engineLimits.removedMembersMax} members of a sorted set, if more than that stay: remove fewer, for example with ZREMRANGEBYRANK\r\n`,
-  LONG_RANDOM_REPLY: `-ERR random elements may be at most ${engineLimits.randomElementsMax}, or ${engineLimits.randomLookupsMax} of a long collection, with ${engineLimits.randomReplyBytesMax} bytes: request fewer\r\n`,
   INVALID_CURSOR: '-ERR invalid cursor\r\n',
-  LONG_PATTERN: '-ERR the pattern would take too long: use a shorter one, or a smaller COUNT\r\n',
-  LONG_OPERATION: `-ERR the combined sets may have at most ${engineLimits.setOperationElementsMax} members, with ${engineLimits.combinedBytesMax} bytes: combine fewer\r\n`,
-  LONG_SORT: `-ERR SORT may order and return at most ${engineLimits.sortedElementsMax} elements, with ${engineLimits.sortedBytesMax} bytes, and read ${engineLimits.sortedLookupsMax} other values: sort fewer, or use shorter patterns\r\n`,
   NOT_A_WEIGHT: "-ERR One or more scores can't be converted into double\r\n",
   KEY_COUNT_LOW: '-ERR numkeys should be greater than 0\r\n',
   KEY_COUNT_HIGH: "-ERR Number of keys can't be greater than number of args\r\n",
@@ -150,7 +169,6 @@ export const messages = {
   ZADD_XX_NX: '-ERR XX and NX options at the same time are not compatible\r\n',
   ZADD_GT_LT_NX: '-ERR GT, LT, and/or NX options at the same time are not compatible\r\n',
   INCR_PAIRS: '-ERR INCR option supports a single increment-element pair\r\n',
-  LONG_SCORE_OPERATION: `-ERR the combined sorted sets may have at most ${engineLimits.scoreOperationElementsMax} members, with ${engineLimits.combinedBytesMax} bytes: combine fewer\r\n`,
   NO_INPUT_KEY: "-ERR at least 1 input key is needed for '",
   WEIGHT: '-ERR weight value is not a float\r\n',
   SCORE_NAN: '-ERR resulting score is not a number (NaN)\r\n',
@@ -173,7 +191,6 @@ export const messages = {
   RADIUS_STORE: '-ERR STORE option in GEORADIUS',
   SEARCH_STORE: '-ERR GEOSEARCHSTORE',
   STORE_OPTIONS: ' is not compatible with WITHDIST, WITHHASH and WITHCOORD options\r\n',
-  LONG_PLACES: `-ERR a search may find at most ${engineLimits.placesFoundMax} members: use a smaller area, or COUNT with at most ${engineLimits.placesFoundMax / 2} and without DESC\r\n`,
   HASH_INTEGER: '-ERR hash value is not an integer\r\n',
   HASH_FLOAT: '-ERR hash value is not a float\r\n',
   INFINITE: '-ERR value is NaN or Infinity\r\n',
@@ -207,15 +224,7 @@ export const messages = {
   NO_TRIM: '-ERR syntax error, XTRIM must be called with a trimming strategy\r\n',
   INTERVAL_START: '-ERR invalid start ID for the interval\r\n',
   INTERVAL_END: '-ERR invalid end ID for the interval\r\n',
-  LONG_STREAM: `-ERR a stream may have at most ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} short or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} long entries, ${(engineLimits.commandArgumentsMax - 3) / 2} fields with ${engineLimits.streamEntryBytesMax} bytes in an entry, and ${engineLimits.collectionBytesMax} bytes for all groups: trim it with MAXLEN or MINID, and acknowledge its entries\r\n`,
-  FULL_STREAM: `-ERR the stream is full: it may have about ${engineLimits.streamSegmentsMax} pages, which hold ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} entries with ${(engineLimits.streamSegmentsMax * engineLimits.streamSegmentBytesMax) / 2 ** 20} MiB together, or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} entries with ${(engineLimits.streamSegmentsMax * engineLimits.streamEntryOffsetBytesMax) / 2 ** 30} GiB: trim it with MAXLEN or MINID, well below its current length\r\n`,
-  LONG_STREAM_ENTRY: `-ERR an entry of a stream may have at most ${engineLimits.streamEntryBytesMax} bytes, and not more than a value: split it\r\n`,
-  LONG_STREAM_GROUPS: `-ERR the groups of a stream may have at most ${engineLimits.collectionBytesMax} bytes with their consumers and pending entries, and not more than a value: use XACK, XGROUP DELCONSUMER or XGROUP DESTROY\r\n`,
   MANY_PENDING: `-ERR too many pending entries: all groups of a stream share at most ${engineLimits.collectionBytesMax} bytes, and this group would exceed its part: acknowledge entries with XACK, or use a smaller COUNT\r\n`,
-  LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} fields and values: use a smaller COUNT\r\n`,
-  LONG_XREADGROUP: `-ERR the groups of the streams may have at most ${engineLimits.readGroupsBytesMax} bytes together: read fewer streams\r\n`,
-  REPEATED_STREAM:
-    '-ERR the reply is too long for a key that is repeated: name each stream once\r\n',
   LONG_XREAD: '-ERR the keys of an XREAD that waits are too long: read fewer streams\r\n',
   UNBALANCED_STREAMS:
     "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.\r\n",

@@ -163,9 +163,8 @@ describe('transactions', () => {
           const frames = [['MULTI'], ...queue, ['EXEC']].map((words) => frame(...words));
           const parts = inOneCall ? [Buffer.concat(frames)] : frames;
           const text = parts.map((bytes) => runBytes(harness, bytes).text).join('');
-          const replies = queue.map((words) => model.run(words, 1_000_000)).join('');
           const accepted = '+QUEUED\r\n'.repeat(queue.length);
-          expect(text).to.equal(`+OK\r\n${accepted}*${queue.length}\r\n${replies}`);
+          expect(text).to.equal(`+OK\r\n${accepted}${model.runTransaction(queue, 1_000_000)}`);
         }
         expectNoLeak(harness);
       }),

@@ -56,7 +56,9 @@ describe('many SETBIT of one long value', () => {
     expect(run(harness, undone)).to.match(/was undone/);
     expect(countBits(harness)).to.equal(':1\r\n');
     const commands = [['SETBIT', '{t}a', '4', '1'], undone, ['SETBIT', '{t}a', '5', '1']];
-    expect(runTransaction(harness, commands)).to.match(/was undone/);
+    expect(runTransaction(harness, commands)).to.match(/^-EXECABORT .*was undone/);
+    expect(countBits(harness)).to.equal(':1\r\n');
+    for (const words of commands) run(harness, words);
     expect(countBits(harness)).to.equal(':3\r\n');
   });
 

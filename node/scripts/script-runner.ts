@@ -107,7 +107,11 @@ export class ScriptRunner implements ScriptHost {
   #run(command: number, protocol: 2 | 3): number {
     const { name = '' } = commands[command] ?? {};
     const given = this.#calls.readArguments(this.#bounds.bytesMax);
-    if (given === undefined) return this.#reply(encodeError(this.#bounds.longArguments));
+    if (given === undefined) {
+      // This also undoes its transaction.
+      this.#calls.undo();
+      return this.#reply(encodeError(this.#bounds.longArguments));
+    }
     const [source = '', countText = '', ...words] = given;
     // The engine finds the slot of a transaction. It must read the same number.
     const count = /^(?:0|-?[1-9]\d{0,8})$/.test(countText) ? Number(countText) : Number.NaN;

@@ -244,6 +244,8 @@ export class Thread {
   isPartial: u32;
   /** Why a record of the current command was refused although there is memory: a REFUSED_… constant, or 0. */
   refusal: u32;
+  /** 1: the current script or queued command has exceeded a limit that Redis doesn't have. */
+  exceedsLimit: u32;
   exchangeCursor: u64;
   /** Calls of `compact` that had nothing to do. */
   rests: u32;

@@ -38,7 +38,7 @@ function setBit(store: Store, words: readonly string[], nowMs: number): string {
   const at = bitOffset(offset);
   if (at === undefined) return offsetError;
   if (bit !== '0' && bit !== '1') return '-ERR bit is not an integer or out of range\r\n';
-  if (!isWritable(store, at)) return offsetError;
+  if (!isWritable(store, at)) return store.exceedLimit(offsetError);
   const entry = store.live(key, nowMs);
   const bits = bitsOf(entry?.value ?? '');
   const value = textOf(withBits(bits, at, bit));
@@ -138,7 +138,9 @@ function parseFields(store: Store, words: readonly string[]): FieldOperation[] |
     const number = toInteger(name === 'GET' ? '0' : amount);
     if (at === undefined) return offsetError;
     if (number === undefined) return notAnInteger;
-    if (name !== 'GET' && !isWritable(store, at + bits - 1)) return offsetError;
+    if (name !== 'GET' && !isWritable(store, at + bits - 1)) {
+      return store.exceedLimit(offsetError);
+    }
     operations.push({ name, overflow, isSigned: type.startsWith('i'), bits, at, number });
     index += name === 'GET' ? 3 : 4;
   }

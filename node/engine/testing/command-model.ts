@@ -40,6 +40,8 @@ interface SetOptions {
 export class Model implements Store {
   readonly entries = new Map<string, Entry>();
   readonly valueBytesMax: number;
+  #limitErrors: string[] = [];
+
   constructor(valueBytesMax: number) {
     this.valueBytesMax = valueBytesMax;
   }
@@ -48,6 +50,23 @@ export class Model implements Store {
     const entry = this.entries.get(key);
     if (entry?.expireAtMs !== undefined && entry.expireAtMs <= BigInt(nowMs)) return undefined;
     return entry;
+  }
+
+  exceedLimit(error: string): string {
+    this.#limitErrors.push(error);
+    return error;
+  }
+
+  /** Returns the reply to EXEC. */
+  runTransaction(queue: readonly (readonly string[])[], nowMs: number): string {
+    const before = structuredClone(this.entries);
+    this.#limitErrors = [];
+    const replies = queue.map((words) => this.run(words, nowMs)).join('');
+    const [error] = this.#limitErrors;
+    if (error === undefined) return `*${queue.length}\r\n${replies}`;
+    this.entries.clear();
+    for (const [key, entry] of before) this.entries.set(key, entry);
+    return `-EXECABORT Transaction discarded because of: ${error.slice(1)}`;
   }
 
   run(words: readonly string[], nowMs: number): string {
@@ -100,7 +119,9 @@ export class Model implements Store {
         const entry = this.live(key, nowMs);
         const value = (entry?.value ?? '') + (rest[1] ?? '');
         if (value.length > this.valueBytesMax) {
-          return '-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n';
+          return this.exceedLimit(
+            '-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n',
+          );
         }
         this.entries.set(key, { value, expireAtMs: entry?.expireAtMs });
         return integer(value.length);

@@ -8,6 +8,8 @@ export interface Entry {
 }
 
 export interface Store {
+  /** Returns the error, which also undoes the current transaction. */
+  exceedLimit(error: string): string;
   readonly entries: Map<string, Entry>;
   readonly valueBytesMax: number;
   /** Returns the entry of a key, unless it has expired. */

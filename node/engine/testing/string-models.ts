@@ -83,7 +83,7 @@ function setRange(store: Store, words: readonly string[], nowMs: number): string
   const old = entry?.value ?? '';
   if (part === '') return integer(old.length);
   if (offset + BigInt(part.length) > BigInt(store.valueBytesMax)) {
-    return '-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n';
+    return store.exceedLimit('-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n');
   }
   const start = Number(offset);
   const value = old.slice(0, start).padEnd(start, '\0') + part + old.slice(start + part.length);

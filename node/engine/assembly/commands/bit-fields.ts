@@ -27,7 +27,7 @@ import { isInteger, parsedInteger } from '../resp/numbers';
 import { replyInteger, replyNull, writeArrayHeader } from '../resp/write-reply';
 import { expiryOrNone, valueBytes, valueLength } from '../twin/record';
 import { shardOfCell } from '../twin/cell';
-import { failBitOffset, isBitOffset, isIntegerArgument, isWritableBit } from './bits';
+import { failBitOffset, failLongBitmap, isBitOffset, isIntegerArgument, isWritableBit } from './bits';
 import { dropBuilt, extendValue, putBuilt } from './changed-value';
 import {
   beginReadOfType,
@@ -106,7 +106,7 @@ function checkOperations(thread: Thread): i32 {
         if (!isIntegerArgument(thread, index + 3)) return failNotAnInteger(thread);
         last = max(last, position + bits - 1);
         // The end of the field could be behind the end of the longest value.
-        if (!isWritableBit(last)) return failBitOffset(thread);
+        if (!isWritableBit(last)) return failLongBitmap(thread);
       }
       results++;
     }

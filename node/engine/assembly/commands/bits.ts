@@ -42,6 +42,12 @@ export function failBitOffset(thread: Thread): i32 {
   return fail(thread, MESSAGE_BIT_OFFSET, MESSAGE_BIT_OFFSET_LENGTH);
 }
 
+/** Redis has longer values, so this counts as one of `limitErrors`. */
+export function failLongBitmap(thread: Thread): i32 {
+  thread.exceedsLimit = 1;
+  return failBitOffset(thread);
+}
+
 /** Whether the longest value of Redis, 512 MiB, can contain the bit at this position. Reads return 0 behind the end of a value. */
 export function isBitOffset(position: i64): bool {
   return position >= 0 && position >> 32 == 0;
@@ -73,7 +79,7 @@ export function setBit(thread: Thread): i32 {
   if (!isBitOffset(position)) return failBitOffset(thread);
   const bit = isIntegerArgument(thread, 3) ? numberAt(thread, 3) : -1;
   if (bit != 0 && bit != 1) return fail(thread, MESSAGE_BIT_VALUE, MESSAGE_BIT_VALUE_LENGTH);
-  if (!isWritableBit(position)) return failBitOffset(thread);
+  if (!isWritableBit(position)) return failLongBitmap(thread);
 
   const cell = cellOfArgument(thread, 1);
   const shard = shardOfCell(cell);

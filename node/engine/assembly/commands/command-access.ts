@@ -10,6 +10,7 @@
 import {
   COPIED_VALUE_BYTES_MAX,
   ELEMENT_MATCH_STEPS_MAX,
+  LIMIT_ERRORS_END,
   MESSAGE_CLUSTER_DOWN,
   MESSAGE_CLUSTER_DOWN_LENGTH,
   MESSAGE_COMMAND_END,
@@ -95,6 +96,7 @@ export function failed(thread: Thread): i32 {
 }
 
 export function fail(thread: Thread, offset: u32, length: u32): i32 {
+  if (offset < LIMIT_ERRORS_END) thread.exceedsLimit = 1;
   replyText(thread, offset, length);
   return failed(thread);
 }

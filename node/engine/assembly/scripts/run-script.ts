@@ -5,8 +5,9 @@
  *   all writes are in one batch.
  * - It begins without the mutex if it didn't write at its last run. At its first write, it is undone and begins
  *   again as a writer.
- * - If a command has to wait, finds no memory, or finds the leadership changed, the whole script is undone. Other
- *   errors are errors of the script, which keeps its earlier writes, as in Redis.
+ * - If a command has to wait, finds no memory, or finds the leadership changed, the whole script is undone. So is a
+ *   script that fails after one of `limitErrors` (reply-texts.ts).
+ * - Other errors are errors of the script, which keeps its earlier writes, as in Redis.
  */
 import {
   CMD_PUBLISH,
@@ -89,6 +90,8 @@ export function executeScript(thread: Thread): i32 {
   // A transaction also reads these two if the script is refused before it begins.
   thread.scriptWork = thread.work;
   thread.scriptBytes = 0;
+  thread.scriptPublications = thread.publications;
+  thread.exceedsLimit = 0;
   const result = runScript(thread.id, command, protocol);
   connection.protocol = protocol;
   thread.transaction = isQueued;
@@ -98,8 +101,10 @@ export function executeScript(thread: Thread): i32 {
   if (result == SCRIPT_REPEATS) return STOP_PUBLISH;
   if (result == SCRIPT_OUTPUT_FULL) return STOP_OUTPUT_FULL;
   if (result == SCRIPT_LONG_REPLY) return STOP_LONG_VALUE;
-  if (result != SCRIPT_REPLIED) thread.out = start + result;
+  const end = result == SCRIPT_REPLIED ? thread.out : start + result;
   thread.errors = load<u8>(start) == 45 ? 1 : 0;
+  if (thread.errors != 0 && thread.exceedsLimit != 0) undoScript(thread.id);
+  thread.out = end;
   return PROCEED;
 }
 
@@ -135,6 +140,7 @@ export function beginScript(id: u32, slot: i32, writes: bool): i32 {
   thread.scriptBytes = 0;
   thread.ownBitmap = 0;
   thread.scriptPublications = thread.publications;
+  thread.exceedsLimit = 0;
   thread.transaction = isQueued ? 1 : 0;
   if (slot < 0 && thread.database != 0) slot = <i32>slotOfDatabase(thread.database);
   // EXEC has opened the shard of its slot, and no other one.
@@ -163,11 +169,12 @@ export function beginScript(id: u32, slot: i32, writes: bool): i32 {
   return PROCEED;
 }
 
-/** Undoes everything that the script has written. */
+/** Undoes everything that the script has written. Unless it begins again, its transaction is undone, too. */
 export function undoScript(id: u32): void {
   const thread = threadAt(id);
   const shard = changetype<Shard>(thread.scriptShard);
   thread.out = thread.scriptOut;
+  thread.exceedsLimit = 1;
   thread.publications = thread.scriptPublications;
   thread.scriptBytes = 0;
   thread.ownBitmap = 0;

@@ -5,7 +5,7 @@
  *   visible, is replicated and is rolled back as a whole.
  * - A transaction that only reads needs no mutex. All its commands use the same side of the shard.
  * - If a command has to wait, runs out of memory or finds the leadership changed, the whole queue is rolled back.
- *   Other errors are replies, as in Redis.
+ *   So it is after one of `limitErrors` (reply-texts.ts), unless it only reads. Other errors are replies, as in Redis.
  * - A transaction that works or writes too much is rolled back, too (transaction-budget.ts).
  * - The queue is kept until the writes are published. If that fails, EXEC runs again.
  */
@@ -34,6 +34,7 @@ import {
 import {
   fail,
   failCrossSlot,
+  failed,
   failOutOfMemory,
   PROCEED,
   REPLIED,
@@ -69,6 +70,10 @@ import { isUnchanged } from './watch';
 const LONG_REPLY_BYTES: u32 = 1 << 20;
 const OUT_OF_MEMORY: i32 = -3;
 const TOO_LONG: i32 = -4;
+/** The error of the command begins at `thread.out`. */
+const EXCEEDS_LIMIT: i32 = -5;
+/** The error of a script can have any length. */
+const REASON_BYTES_MAX: usize = 512;
 /** `-NOR`, the start of the error NOREPLICAS. */
 const NO_REPLICAS: u32 = 0x524f4e2d;
 
@@ -137,6 +142,15 @@ function explainAbort(thread: Thread, start: usize): i32 {
   return REPLIED;
 }
 
+/** Moves the error at `thread.out` to `to`, and lets the output end behind it. */
+function moveError(thread: Thread, to: usize): void {
+  let length: usize = 0;
+  while (length < REASON_BYTES_MAX && load<u8>(thread.out + length) != 13) length++;
+  memory.copy(to, thread.out, length);
+  store<u16>(to + length, 0x0a0d);
+  thread.out = to + length + 2;
+}
+
 /**
  * Runs the queue. If the replies are too long for the output window, runs it again with longer buffers, and
  * returns the replies as a long value. `shard` is 0 if the queue has no keys.
@@ -166,6 +180,12 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   thread.end = end;
   thread.outLimit = limit;
   if (result == PROCEED && buffer == 0) return PROCEED;
+  if (result == EXCEEDS_LIMIT) {
+    moveError(thread, start);
+    if (buffer != 0) dropBlob(thread, buffer);
+    explainAbort(thread, start);
+    return failed(thread);
+  }
   const replyBytes = <u32>(thread.out - buffer);
   thread.out = start;
   if (result == PROCEED) {
@@ -250,13 +270,16 @@ function runNextCommand(thread: Thread, shard: Shard, isWriter: bool): i32 {
   const garbageBefore = thread.heldGarbage;
   const workBefore = thread.work;
   const entriesBefore = isWriter ? shard.logEntries : 0;
+  thread.exceedsLimit = 0;
   const stop = executeQueued(thread);
   if (stop != PROCEED && stop != REPLIED) return stop;
   if (thread.errors != 0 && isOutOfMemory(thread, start)) return OUT_OF_MEMORY;
   if (isWriter && !chargeWrites(thread, writtenBytes(shard, entriesBefore))) return TOO_LONG;
   thread.position = thread.next;
   thread.work += thread.argc + ((thread.heldGarbage - garbageBefore) >> 12);
-  if (isScript(thread)) return chargeScript(thread, workBefore) ? PROCEED : TOO_LONG;
-  chargeCommand(thread, workBefore);
-  return PROCEED;
+  if (!isScript(thread)) chargeCommand(thread, workBefore);
+  else if (!chargeScript(thread, workBefore)) return TOO_LONG;
+  if (thread.exceedsLimit == 0 || !transactionOf(thread).writes || load<u8>(start) != 45) return PROCEED;
+  thread.out = start;
+  return EXCEEDS_LIMIT;
 }
