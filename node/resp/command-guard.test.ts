@@ -80,6 +80,7 @@ describe('users', () => {
     expectOnBothPorts([
       ['CLIENT SETINFO LIB-NAME shop', '+OK\r\n'],
       ['CLIENT ID', noAuth],
+      ['ROLE', '*2\r\n$8\r\nsentinel\r\n*2\r\n$8\r\nmymaster\r\n$4\r\ndemo\r\n'],
       ['SENTINEL SENTINELS mymaster', '*0\r\n'],
       ['SUBSCRIBE news', noAuth],
       ['PSUBSCRIBE *', noAuth],

@@ -398,11 +398,12 @@ function findUsersProblem(user: User, database: number): string | undefined {
 }
 
 /**
- * Most clients of Redis Sentinel have no password for it. They introduce themselves, ask for the
+ * Most clients of Redis Sentinel have no password for it. They introduce themselves, check its role, ask for the
  * master (SENTINEL has the flag `no_auth`), and can wait for another master on a channel. r_db sends
  * no message there.
  */
 function isForSentinel({ name }: CommandRow): boolean {
+  if (name === 'ROLE') return true;
   const first = reader.argument(1);
   return name === 'CLIENT'
     ? introductions.has(word(first))

@@ -47,7 +47,7 @@ export const serverRows = commandRows('server', [
     since: '2.8.12',
     complexity: 'O(N) for N shards',
     summary: 'Role of this node for clients',
-    note: 'always `master`, without replicas',
+    note: '`master` without replicas, or `sentinel` before a login',
   },
   {
     usage: 'TIME',

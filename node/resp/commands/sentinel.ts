@@ -18,6 +18,8 @@ const servicePort = 6379;
  */
 const usualName = 'mymaster';
 
+export const listMasterNames = (cluster: string): string[] => [...new Set([usualName, cluster])];
+
 export interface ServiceAddress {
   readonly host: string;
   readonly port: number;
@@ -64,7 +66,7 @@ const masters: Subcommand = {
   usage: '',
   help: [`Show the cluster as a master, with its own name and as ${usualName}.`],
   run: (call) => {
-    const names = [...new Set([usualName, call.services.identity.cluster])];
+    const names = listMasterNames(call.services.identity.cluster);
     call.reply.array(names.length);
     for (const name of names) writeInstance(call, 'master', name);
   },
