@@ -1,6 +1,7 @@
 /** `rdb backup`: makes, lists and restores backups of a running cluster. */
 import { writeFile } from 'node:fs/promises';
 import { chooseCertificates, chooseLogin } from '@r-db/client/cli/choose-login.ts';
+import { exitAfterOutput } from '@r-db/client/cli/exit-after-output.ts';
 import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
@@ -30,6 +31,7 @@ await run().catch((error: unknown) => {
   process.stderr.write(`rdb backup: ${printableLines(error.message)}\n`);
   process.exitCode = 1;
 });
+await exitAfterOutput();
 
 async function run(): Promise<void> {
   const given = await readArguments(process.argv.slice(2), process.env);

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { exitAfterOutput } from './exit-after-output.ts';
 import { runCommandLine } from './run-command-line.ts';
 
 const interrupt = new AbortController();
@@ -25,6 +26,7 @@ process.exitCode = await runCommandLine({
   signal: interrupt.signal,
   runProgram,
 });
+await exitAfterOutput();
 
 /**
  * Runs a program of another package in a child process and returns its exit code. The child shares
