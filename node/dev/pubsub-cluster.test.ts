@@ -79,6 +79,26 @@ describe('publish/subscribe in a cluster', function () {
     while ((await publisher.publish('alerts', 'x')) !== 2);
   });
 
+  it('PUBSUB and CLIENT LIST wait for a node that hangs', async () => {
+    const holder = connect(1);
+    await holder.client('SETNAME', 'holder');
+    await holder.subscribe('lock');
+    const [publisher, counter, lister] = [connect(0), connect(0), connect(0)];
+    await Promise.all([publisher.ping(), counter.ping(), lister.ping()]);
+    cluster.nodes[1]?.signal('SIGSTOP');
+    let replies: Promise<unknown[]>;
+    try {
+      while ((await publisher.publish('lock', 'x')) === 1);
+      replies = Promise.all([counter.pubsub('NUMSUB', 'lock'), lister.client('LIST')]);
+      expect(await publisher.publish('lock', 'x')).to.equal(0);
+    } finally {
+      cluster.nodes[1]?.signal('SIGCONT');
+    }
+    const [count, list] = await replies;
+    expect(count).to.deep.equal(['lock', 1]);
+    expect(list).to.contain('name=holder');
+  });
+
   it('CLUSTER LINKS lists the connection that carries them, on both ports', async () => {
     const directions: unknown[] = [];
     for (const node of [0, 1]) {

@@ -174,6 +174,10 @@ export class PeerNetwork implements Disposable {
     return this.#peers.connectionTo(node);
   }
 
+  missingMs(node: string): number | undefined {
+    return this.#peers.missingMs(node);
+  }
+
   flush(): void {
     this.#peers.flush();
   }

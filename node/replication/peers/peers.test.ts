@@ -101,6 +101,20 @@ describe('connections between nodes', () => {
     expect(remaining()).to.deep.equal(before);
   });
 
+  it('count as missing before they come up and after they break, but not after a refusal', async () => {
+    const [a, b] = [start('demo-0', 'a'), start('demo-1', 'b')];
+    expect(a.peers.missingMs('demo-1')).to.be.at.least(0);
+    a.peers.setAddresses(new Map([['demo-1', await b.listen()]]));
+    expect(a.peers.missingMs('demo-1')).to.be.at.least(0);
+    await a.saw('demo-1/b up');
+    expect(a.peers.missingMs('demo-1')).to.equal(undefined);
+    a.peers.reconnect();
+    expect(a.peers.missingMs('demo-1')).to.be.at.least(0);
+    b[Symbol.dispose]();
+    await a.saw('demo-1/b refused');
+    expect(a.peers.missingMs('demo-1')).to.equal(undefined);
+  });
+
   it('report at once that a process has ended, and that another one has started', async () => {
     const a = start('demo-0', 'a');
     const b = start('demo-1', 'b');

@@ -58,6 +58,8 @@ interface Node {
   incarnation: Incarnation | undefined;
   /** The highest content format that this incarnation can read. */
   contentFormat: number;
+  /** Since when there is no connection. Undefined: there is one, or no process listens. */
+  missingSinceMs: number | undefined;
   waitMs: number;
   readonly mistrust: Mistrust;
   cancelDial: (() => void) | undefined;
@@ -66,6 +68,7 @@ interface Node {
 export class Peers implements Disposable {
   readonly #options: PeersOptions;
   readonly #nodes = new Map<string, Node>();
+  readonly #startedMs: number;
   readonly #unflushed: PeerConnection[] = [];
   /** The last encoded entries or part of a snapshot, as a frame with one message. */
   #encoded = new WireWriter(limits.encodedBytesKept);
@@ -77,6 +80,7 @@ export class Peers implements Disposable {
 
   constructor(options: PeersOptions) {
     this.#options = options;
+    this.#startedMs = options.scheduler.nowMs();
     options.transport.accept((peer) => this.#connected(peer, false).listener);
     this.#closeSilent();
   }
@@ -107,6 +111,13 @@ export class Peers implements Disposable {
   /** Returns the connection to the newest incarnation of a node. */
   connectionTo(node: string): PeerConnection | undefined {
     return this.#nodes.get(node)?.up;
+  }
+
+  /** Returns for how long a node has had no connection. Undefined: it has one, or its process has certainly ended. */
+  missingMs(name: string): number | undefined {
+    const node = this.#nodes.get(name);
+    const sinceMs = node === undefined ? this.#startedMs : node.missingSinceMs;
+    return sinceMs === undefined ? undefined : this.#options.scheduler.nowMs() - sinceMs;
   }
 
   /** Queues a message for the next `flush`. Messages to nodes without a connection are dropped. */
@@ -242,6 +253,7 @@ export class Peers implements Disposable {
       dialing: undefined,
       incarnation: undefined,
       contentFormat: Number.POSITIVE_INFINITY,
+      missingSinceMs: this.#options.scheduler.nowMs(),
       waitMs: limits.dialFirstMs,
       mistrust: new Mistrust(),
       cancelDial: undefined,
@@ -315,6 +327,7 @@ export class Peers implements Disposable {
     }
     node.cancelDial?.();
     node.up = connection;
+    node.missingSinceMs = undefined;
     node.incarnation = peer;
     node.contentFormat = connection.contentFormat;
     node.waitMs = limits.dialFirstMs;
@@ -330,6 +343,7 @@ export class Peers implements Disposable {
   #onFailed(node: Node, dialing: Dialing, isRefused: boolean): void {
     if (this.#closed || node.dialing !== dialing) return;
     node.dialing = undefined;
+    if (isRefused) node.missingSinceMs = undefined;
     if (isRefused && node.up === undefined && node.incarnation !== undefined) {
       this.#options.onPeer(node.incarnation, 'refused');
     }
@@ -344,6 +358,7 @@ export class Peers implements Disposable {
     node.up = undefined;
     this.#options.onPeer(connection.peer, 'down');
     const nowMs = this.#options.scheduler.nowMs();
+    node.missingSinceMs = nowMs;
     if (connection.isBroken) node.mistrust.broke(nowMs);
     this.#dialSoon(node, node.mistrust.waitMs(nowMs));
   }

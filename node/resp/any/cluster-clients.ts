@@ -11,6 +11,7 @@ import {
   errorIn,
   runHere,
 } from './cluster-call.ts';
+import { coverAllNodes } from './cover-all-nodes.ts';
 import { encodeCommand } from './encode-command.ts';
 
 const { clusterReplyBytesMax } = serverLimits;
@@ -19,24 +20,24 @@ const tooLong = Buffer.from(
 );
 
 /** One client after the other collects the lines, so their memory is bounded. */
-export const listClients: ClusterCommand = async (call) => {
-  let reply: Uint8Array = new Uint8Array(0);
-  await call.router.longReplies.run(async () => {
-    if (!call.isGone()) reply = await collectClients(call);
-  });
-  return reply;
-};
+export const listClients: ClusterCommand = (call) =>
+  coverAllNodes(call, (nodes) => call.router.longReplies.run(() => collectClients(call, nodes)));
 
-async function collectClients(call: ClusterCall): Promise<Uint8Array> {
+async function collectClients(
+  call: ClusterCall,
+  nodes: readonly string[],
+): Promise<Uint8Array | undefined> {
+  if (call.isGone()) return undefined;
   const inResp2 = { ...call, protocol: 2 } as const;
   const command = encodeCommand(call.words);
   const texts: Uint8Array[] = call.protocol === 3 ? [Buffer.from('txt:')] : [];
   let bytes = texts[0]?.length ?? 0;
-  for (const node of [undefined, ...call.router.otherNodes()]) {
+  for (const node of [undefined, ...nodes]) {
     const reply =
       node === undefined
         ? (await runHere(inResp2, clientCommand)).bytes()
         : await askNode(inResp2, node, command);
+    if (reply.length === 0) return undefined;
     if (errorIn([reply]) !== undefined) return reply;
     const lines = reply.subarray(reply.indexOf(0x0a) + 1, -2);
     texts.push(lines);

@@ -5,12 +5,14 @@
 import { word } from '../commands/command.ts';
 import { pubsub as pubsubCommand } from '../commands/pubsub.ts';
 import {
-  askOtherNodes,
+  askNode,
   type ClusterCall,
   type ClusterCommand,
   errorIn,
   runHere,
 } from './cluster-call.ts';
+import { coverAllNodes } from './cover-all-nodes.ts';
+import { encodeCommand } from './encode-command.ts';
 import { elementsOf } from './reply-end.ts';
 import { addNumbers, numberOf } from './split-command.ts';
 
@@ -54,10 +56,15 @@ const merges: ReadonlyMap<string, Merge> = new Map([
 ]);
 
 export const pubsub: ClusterCommand = async (call) => {
-  const reply = await runHere(call, pubsubCommand);
-  const own = reply.bytes();
   const merge = merges.get(word(call.words[1]));
-  if (merge === undefined || reply.failed) return own;
-  const replies = [own, ...(await askOtherNodes(call, call.words))];
-  return errorIn(replies) ?? (await merge(replies, call));
+  if (merge === undefined) return (await runHere(call, pubsubCommand)).bytes();
+  const command = encodeCommand(call.words);
+  return coverAllNodes(call, async (nodes) => {
+    const own = await runHere(call, pubsubCommand);
+    if (own.failed) return own.bytes();
+    const others = await Promise.all(nodes.map((node) => askNode(call, node, command)));
+    if (others.some(({ length }) => length === 0)) return undefined;
+    const replies = [own.bytes(), ...others];
+    return errorIn(replies) ?? (await merge(replies, call));
+  });
 };

@@ -22,6 +22,15 @@ export const forwardingLimits = {
   forwardPatiencePromises: 10,
   forwardPatienceMsMin: 5_000,
   /**
+   * PUBSUB and CLIENT LIST wait for a node until it has had no connection for so many promises. Fewer: a stall
+   * hides living clients. More: a dead host delays these commands for longer.
+   */
+  missingNodePromises: 10,
+  /** Then such a command fails, for example if a connection breaks again and again. It must outlast one missing node. */
+  allNodesPromises: 20,
+  /** Time between its attempts. Shorter: waiting clients cost more work. */
+  allNodesRetryMs: 50,
+  /**
    * Chunks of commands on the port `any` that a thread keeps for the next clients, and the parts that
    * such a chunk can have. Fewer: more work for the garbage collector.
    */

@@ -288,6 +288,7 @@ describe('a command for a certain node', () => {
       network: {
         connected: [incarnation('demo-1/ab12')],
         links: [],
+        missingMs: () => undefined,
         connectionTo: (node) => (node === 'demo-1' ? connection : undefined),
         requestFlush: () => {},
       },

@@ -81,6 +81,8 @@ export interface RequestNetwork {
   /** Describes them. */
   readonly links: readonly PeerLink[];
   connectionTo(node: string): RequestConnection | undefined;
+  /** For how long a node has had no connection. Undefined: it has one, or its process has certainly ended. */
+  missingMs(node: string): number | undefined;
   /** Sends the messages of a connection at the end of the turn. */
   requestFlush(connection: RequestConnection): void;
 }
@@ -167,6 +169,10 @@ export class RequestRouter implements Forwarding {
   /** The connections to these nodes. */
   get links(): readonly PeerLink[] {
     return this.#options.network?.links ?? [];
+  }
+
+  missingMs(node: string): number | undefined {
+    return this.#options.network?.missingMs(node);
   }
 
   send(request: ClientRequest): void {

@@ -83,9 +83,11 @@ export async function serveAny(count: number, options: AnyOptions = {}): Promise
         const router = new RequestRouter({
           ...{ ...context, services, executor },
           network: {
-            connected: Array.from({ length: count }, (_, other) => incarnationOf(other)).filter(
-              (_, other) => other !== node,
-            ),
+            get connected() {
+              const all = Array.from({ length: count }, (_, other) => incarnationOf(other));
+              return all.filter((_, other) => other !== node && !gone.has(other));
+            },
+            missingMs: () => undefined,
             links: [],
             connectionTo: (name) =>
               gone.has(Number(name)) ? undefined : linkOf(node, Number(name)),
