@@ -1994,7 +1994,7 @@ spec:
                         MiB of each data thread for subscriptions, and for the names of keys that clients cache.
                         Default: 1/128 of the memory limit, divided by the data threads, at most 32.
                         With one thread, 1 MiB holds 2,000 subscriptions. Each thread reserves four times this memory.
-                        So raise resources.limits.memory in the same change, by 6 MiB for each MiB and thread.
+                        So raise resources.limits.memory in the same change, by 7 MiB for each MiB and thread.
                         The operator doesn't check whether the data still fits. A change replaces all pods, one at a time.
                       type: integer
                       format: int32
