@@ -8,6 +8,7 @@ import type { Words } from '../redis/command-buffer.ts';
 import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
 import { delay } from '../retry-delay.ts';
+import { CompressionPace } from './compression-pace.ts';
 import { connectionsPerNode, databases, defaultValueBytesMax, nodesPollMs } from './limits.ts';
 import { refusalIn, refuseLongCommand } from './refused-commands.ts';
 
@@ -39,6 +40,7 @@ export class ClusterWriter implements AsyncDisposable {
   readonly #ofShard: ReadonlyMap<number, readonly WriterConnection[]>;
   readonly #ranges: SlotRanges;
   readonly #options: WriterOptions;
+  readonly #pace: CompressionPace;
   readonly #removed = new WeakSet<Buffer>();
   #failure: RdbError | undefined;
   /** The longest value that the cluster accepts. */
@@ -55,6 +57,8 @@ export class ClusterWriter implements AsyncDisposable {
       shards.map(({ shard, leader = '' }) => [shard, nodes.get(leader) ?? this.#connections]),
     );
     this.#options = options;
+    const ofNodes = [...nodes.values()].map((node) => node.map(({ redis }) => redis));
+    this.#pace = new CompressionPace(ofNodes, options.signal);
   }
 
   /** Connects to all nodes that answer. Rejects with UNAVAILABLE if none does. */
@@ -116,6 +120,7 @@ export class ClusterWriter implements AsyncDisposable {
   /** Sends commands of a key, whose parts must use one object as `key`. Rejects if the cluster or a connection has failed. */
   async write(database: number, key: Buffer, commands: readonly Words[]): Promise<void> {
     const connection = this.#connectionOf(database, key);
+    if (this.#pace.isDue) await this.#pace.awaitNodes();
     if (connection.redis.isFull) await connection.redis.room();
     if (this.#failure !== undefined) throw this.#failure;
     this.#select(connection, database);
@@ -124,6 +129,7 @@ export class ClusterWriter implements AsyncDisposable {
       const refusal = refuseLongCommand(words, this.valueBytesMax);
       if (refusal !== undefined) this.#judge(database, key, refusal);
       else {
+        this.#pace.countCommand(words);
         connection.redis.send(words, (reply) => {
           if (reply instanceof Error) this.#judge(database, key, reply);
         });

@@ -75,3 +75,8 @@ export const nodesPollMs = 50;
 
 /** A silent connection to the page of the progress is closed after this time. The operator asks at once. */
 export const progressConnectionMs = 5_000;
+
+/** Bytes after which a writer asks whether compression is behind. Higher: a nearly full node evicts or refuses more. */
+export const compressionCheckBytes = 512 * 1024;
+/** Time until it asks again while it waits. */
+export const compressionPollMs = 20;

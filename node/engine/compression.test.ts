@@ -83,6 +83,18 @@ describe('compression', function () {
     expectNoLeak(harness);
   });
 
+  it('compresses the values that were written during a walk', () => {
+    const harness = makeHarness();
+    const { engine } = harness;
+    engine.setCompression(true);
+    fill(harness, 0, 15_000, jsonOf);
+    while (engine.compressionStatistics().values < 10_000) engine.compress();
+    fill(harness, 15_000, 20_000, jsonOf);
+    compressWhole(harness);
+    compressWhole(harness);
+    expect(engine.compressionStatistics().values).to.equal(20_000);
+  });
+
   it('compresses longer values without a dictionary', () => {
     const harness = makeHarness();
     const { engine } = harness;

@@ -134,6 +134,7 @@ export interface EngineExports {
   compactSlice(thread: number): number;
   setCompression(enabled: number): void;
   setEventMode(mode: number): void;
+  awaitsCompression(keptBytes: number, stepShare: number): number;
   compressSlice(thread: number): number;
   packedValues(): number;
   packedValueBytes(): number;

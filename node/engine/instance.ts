@@ -333,6 +333,10 @@ export class WasmEngine implements Engine {
     return this.#exports.compressSlice(this.#thread) !== 0;
   }
 
+  awaitsCompression({ keptBytes, stepShare }: Parameters<Engine['awaitsCompression']>[0]): boolean {
+    return this.#exports.awaitsCompression(keptBytes, stepShare) !== 0;
+  }
+
   compressionStatistics(): ReturnType<Engine['compressionStatistics']> {
     return readCompression(this.#exports);
   }

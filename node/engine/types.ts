@@ -364,6 +364,11 @@ export interface Engine
    * to do as soon as clients have been served. Each thread should call this regularly.
    */
   compress(): boolean;
+  /**
+   * Whether a load must wait until `compress` has visited all values. Ask before each part, and again while waiting.
+   * `keptBytes`: the part of the budget that writes can't fill. `stepShare`: the least share of it between two waits.
+   */
+  awaitsCompression(pace: { readonly keptBytes: number; readonly stepShare: number }): boolean;
 
   shardStatistics(shard: number): {
     /** Number of keys, including uncommitted changes. */

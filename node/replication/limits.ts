@@ -90,6 +90,13 @@ export const limits = {
    * full.
    */
   cutsBeyondBudget: 1 / 32,
+  /**
+   * Share of the budget that a nearly full node loads before it waits for compression again. Higher: a full cache
+   * evicts more. Lower: more walks through all values.
+   */
+  loadStepShare: 1 / 256,
+  /** The same for entries from the volume. The node can have been full during the whole log. */
+  replayStepShare: 1 / 32,
   /** The same for bookkeeping, such as that of XREADGROUP: a quarter of the engine's reserve, as on leaders. */
   bookkeepingBeyondBudget: 1 / 32,
   /** Size of one part of a snapshot. Larger: fewer round trips, but longer event-loop turns. */

@@ -12,7 +12,14 @@ import type { MemoryReserve } from './memory-reserve.ts';
 
 export type ReplicaEngine = Pick<
   Engine,
-  'createShard' | 'dropShard' | 'apply' | 'takeCut' | 'installCut' | 'commit' | 'rollback'
+  | 'createShard'
+  | 'dropShard'
+  | 'apply'
+  | 'takeCut'
+  | 'installCut'
+  | 'commit'
+  | 'rollback'
+  | 'awaitsCompression'
 >;
 
 export interface ReplicaDataOptions {

@@ -44,3 +44,11 @@ export const sumOfReplicationMemory = (memory: ReplicationMemory): number =>
 export function writableBytes(engine: Pick<Engine, 'memoryStatistics'>): number {
   return engine.memoryStatistics().budget - limits.followerFreeBytesMin;
 }
+
+/** Whether a load must wait until compression has made room. Ask before each part, and again while waiting. */
+export function mustLoadWait(
+  engine: Pick<Engine, 'awaitsCompression'>,
+  stepShare: number = limits.loadStepShare,
+): boolean {
+  return engine.awaitsCompression({ keptBytes: limits.followerFreeBytesMin, stepShare });
+}

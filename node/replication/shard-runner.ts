@@ -28,6 +28,7 @@ import { ShardCore } from './core/shard-core.ts';
 import { limits } from './limits.ts';
 import { ReplicaData } from './replica-data.ts';
 import type { LoadedLog, RewriteStep } from './replica-volume.ts';
+import { mustLoadWait } from './replication-memory.ts';
 import { ShardBatches } from './shard-batches.ts';
 import type { ShardRunnerOptions } from './shard-runner-options.ts';
 import { StoredReplica } from './stored-replica.ts';
@@ -278,7 +279,10 @@ export class ShardRunner {
       case 'install-cut': {
         // A snapshot can arrive faster than the disk writes.
         if (this.#options.volume?.isFullFor('follower')) return false;
-        const outcome = this.#data.install(effect.cut);
+        // A walk can take long, so the leader sends the part again later.
+        const outcome = mustLoadWait(this.#data.options.engine)
+          ? 'out-of-memory'
+          : this.#data.install(effect.cut);
         if (outcome === undefined) return false;
         if (outcome === 'installed') this.#stored?.storeCut(effect.cut);
         this.#inputs.unshift({ kind: 'cut-installed', outcome });

@@ -9,6 +9,7 @@ import type { ShardCore } from './core/shard-core.ts';
 import { limits } from './limits.ts';
 import type { ReplicaData } from './replica-data.ts';
 import type { LoadedLog, ReplicaVolume, RewriteStep } from './replica-volume.ts';
+import { mustLoadWait } from './replication-memory.ts';
 
 export interface StoredReplicaOptions {
   readonly shard: number;
@@ -114,6 +115,7 @@ export class StoredReplica {
   async load(ofGeneration: Generation, follows: boolean): Promise<LoadedLog | undefined> {
     const { shard, self, volume, data } = this.#options;
     this.#rewriteCursor = undefined;
+    const { engine, reserve } = data.options;
     let highest = 0n;
     let log: LoadedLog | undefined;
     const noteVersion = (content: Uint8Array): void => {
@@ -124,16 +126,22 @@ export class StoredReplica {
       const copy = {
         create: () => data.create(true),
         apply: (entries: readonly LogEntry[]) => {
+          if (mustLoadWait(engine, limits.replayStepShare)) return false;
           for (const { content } of entries) noteVersion(engineOf(content));
           return data.apply(entries);
         },
         install: (cut: Uint8Array) => {
+          if (mustLoadWait(engine)) return undefined;
+          // Compression can have freed memory.
+          reserve.refresh();
           noteVersion(cut);
           return data.install(cut);
         },
         complete: (sessions: Uint8Array) => data.endSnapshot(sessions),
       };
       log = await volume.loadCopy(shard, copy, follows);
+      // Otherwise the leader would evict keys to make room for uncompressed values.
+      while (mustLoadWait(engine)) await this.#pause();
       // (rule: version-reused)
       const content = encodeVersion(highest + limits.versionGap);
       while (!follows && !data.apply([{ ...start, content, checksum: 0 }])) await this.#pause();

@@ -255,6 +255,10 @@ export class SimulatedEngine implements ShardEngine {
     return 0;
   }
 
+  awaitsCompression(): boolean {
+    return false;
+  }
+
   memoryStatistics(): ReturnType<ShardEngine['memoryStatistics']> {
     return {
       budget: budgetBytes,

@@ -377,7 +377,8 @@ spec:
                         size:
                           description: >-
                             Size of each volume. Default and minimum: twice resources.limits.memory. You can raise it if the
-                            StorageClass allows that. It never shrinks.
+                            StorageClass allows that. It never shrinks. Volumes contain uncompressed values, so with compression,
+                            multiply the default by the ratio of compression.
                           anyOf: [{type: integer}, {type: string}]
                           x-kubernetes-int-or-string: true
                           maxLength: 32

@@ -3,6 +3,8 @@ import { threadAt } from './arena-layout';
 import { compressValues } from './compression/compress';
 import { compression, packedLengths, packedValues as countPacked } from './compression/state';
 
+export { awaitsCompression } from './compression/pace-loads';
+
 /** Whether values are compressed. Values that are already compressed stay so until they are written. */
 export function setCompression(enabled: bool): void {
   compression().enabled = enabled ? 1 : 0;

@@ -20,6 +20,7 @@ export function stillEngine(
     costOf: () => 0,
     takeCut: () => ({ cut: new Uint8Array(0), cursor: 0n }),
     installCut: () => 'installed',
+    awaitsCompression: () => false,
     reusableBytes: () => 0,
     memoryStatistics: () => ({
       budget: 1,

@@ -147,7 +147,9 @@ const randomKey: ClusterCommand = async (call) => {
 
 /** The section Keyspace covers the cluster. The others describe the node. */
 const info: ClusterCommand = async (call) => {
-  const replies = await askAllShards(call, ['INFO', 'KEYSPACE']);
+  // Restores and imports poll this section.
+  const isMemory = call.words.length === 2 && word(call.words[1]) === 'MEMORY';
+  const replies = isMemory ? [] : await askAllShards(call, ['INFO', 'KEYSPACE']);
   const databases = Array.from({ length: engineLimits.databases }, () => ({
     keys: 0,
     expiring: 0,

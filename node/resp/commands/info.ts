@@ -1,6 +1,7 @@
 import { totalmem } from 'node:os';
 import { redisPolicies } from '@r-db/proto/eviction-policies.ts';
 import type { KeyCounts } from '../../engine/database-functions.ts';
+import { mustLoadWait } from '../../replication/replication-memory.ts';
 import { ledShards } from '../../runtime/led-shards.ts';
 import { memoryFigures, recordPeakMemory } from '../../runtime/memory-figures.ts';
 import { readRecentPeak } from '../../runtime/recent-peak.ts';
@@ -74,6 +75,8 @@ const sections: Readonly<Record<string, (services: Services, view: InfoView) => 
       ['compressed_values', compressed.values],
       ['compressed_values_bytes', compressed.valueBytes],
       ['compressed_values_stored_bytes', compressed.storedBytes],
+      ['compression_enabled', settings().compression === 'Automatic' ? 1 : 0],
+      ['compression_behind', mustLoadWait(engine) ? 1 : 0],
       ['total_system_memory', system],
       ['total_system_memory_human', human(system)],
       ['maxmemory', memory.budget],

@@ -30,6 +30,7 @@ import {
   learnSlice,
   openWorkshop,
 } from './learn';
+import { isWalkAwaited, noteWalkBegin, noteWalkEnd } from './pace-loads';
 import { packTable } from './pack-records';
 import { sampleSlice } from './sample-values';
 import {
@@ -145,7 +146,7 @@ function chooseWork(thread: Thread, state: Compression): void {
   const isShort = header().usedUnits > header().budgetUnits - (header().budgetUnits >> 3);
   const part = state.walkedBytes / (isShort ? WALK_PARTS_SHORT : WALK_PARTS);
   const enough = max(isShort ? WALK_BYTES_MIN_SHORT : WALK_BYTES_MIN, part);
-  if (bytes - state.walkedBytes >= enough) beginWalk(state);
+  if (bytes - state.walkedBytes >= enough || isWalkAwaited()) beginWalk(state);
 }
 
 /** Whether new values are of other kinds than those from which the dictionary was learned. */
@@ -207,6 +208,8 @@ function freeOldDictionaries(thread: Thread, state: Compression): bool {
 }
 
 function beginWalk(state: Compression): void {
+  noteWalkBegin();
+  state.walkedBytes = recordBytes();
   state.phase = WALK;
   state.cell = 0;
   state.hash = 0;
@@ -217,7 +220,8 @@ function beginWalk(state: Compression): void {
 function walkCells(thread: Thread, state: Compression): void {
   if (state.cell >= CELL_COUNT) {
     // If shards were skipped, the next walk begins when there is a little more data.
-    state.walkedBytes = state.skipped == 0 ? recordBytes() : 0;
+    if (state.skipped != 0) state.walkedBytes = 0;
+    noteWalkEnd(state);
     state.phase = REST;
     return;
   }

@@ -111,6 +111,7 @@ export function packTable(thread: Thread, state: Compression, cell: Cell, start:
       const slot = findRecord(tableOf(other, hash), hash, record);
       if (slot == 0) unreachable();
       countersOf(cell).bytes += <u64>footprint(copy) - footprint(record);
+      state.walkedBytes += <f64>footprint(copy) - <f64>footprint(record);
       store<u32>(slot, toReference(copy));
       setRecordAt(table, index, copy);
       leaveRecord(thread, record);

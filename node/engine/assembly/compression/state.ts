@@ -1,6 +1,6 @@
 /**
  * The state of compression, which all threads share. Only the thread that holds `worker` changes it, except
- * `mode`. Other threads read the addresses of dictionaries.
+ * `enabled` and the fields of loads. Other threads read the addresses of dictionaries.
  */
 import { COMPRESSION, header, packedCounters, Thread, threadAt } from '../arena-layout';
 import { toAddress, toReference } from '../memory/references';
@@ -36,7 +36,7 @@ export class Compression {
   skipped: u32;
   /** Calls until the next walk or the next attempt to learn. */
   pause: u32;
-  /** Bytes of all records at the end of the last walk. */
+  /** Bytes of all records when the last walk began, minus its savings. It can have missed later values. */
   walkedBytes: f64;
   /** Bytes of all records that the next dictionary needs. */
   learnBytes: f64;
@@ -64,6 +64,11 @@ export class Compression {
 
   /** Number of the old dictionary that waits for its last readers, plus 1. */
   draining: u32;
+
+  // Loads (pace-loads.ts).
+  loadWait: u32;
+  /** The fewest used units since the last walk for which a load has waited. */
+  settledUnits: i32;
 }
 
 const ADDRESSES: usize = 512;
