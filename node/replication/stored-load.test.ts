@@ -1,0 +1,45 @@
+import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { compressWhole, makeHarness, run } from '../engine/testing/engine-harness.ts';
+import { generation } from './core/identity.ts';
+import { MemoryReserve } from './memory-reserve.ts';
+import { ReplicaData } from './replica-data.ts';
+import type { ReplicaVolume } from './replica-volume.ts';
+import { StoredReplica, type StoredReplicaOptions } from './stored-replica.ts';
+
+describe('the load of a stored copy', () => {
+  it('waits for compression instead of exceeding the budget', async () => {
+    const options = { shards: 1, budgetBytes: 16 * 2 ** 20 };
+    const source = makeHarness(options);
+    source.engine.setCompression(true);
+    for (let key = 0; key < 4_000; key++) {
+      run(source, ['SET', `${key}`, 'some text '.repeat(800)]);
+      if (key % 100 === 0) compressWhole(source);
+    }
+    const { engine } = makeHarness(options);
+    engine.publish(0, { role: 'elsewhere' });
+    while (!engine.dropShard(0, 100));
+    engine.setCompression(true);
+    const volume: Partial<ReplicaVolume> = {
+      addName: () => undefined,
+      whenSynced: (task) => task(),
+      loadCopy: (_, into) => {
+        into.create();
+        let cursor = 0n;
+        do {
+          const part = source.engine.takeCut(0, cursor, 2 ** 18);
+          while (into.install(part.cut) === undefined) compressWhole({ engine });
+          expect(engine.memoryStatistics().used).to.be.below(options.budgetBytes);
+          cursor = part.cursor;
+        } while (cursor !== 0n);
+        compressWhole({ engine });
+        return Promise.resolve(undefined);
+      },
+    };
+    const data = new ReplicaData({ shard: 0, engine, reserve: new MemoryReserve(engine) });
+    const parts = { shard: 0, volume, data, scheduler: realScheduler };
+    await new StoredReplica(parts as StoredReplicaOptions).load(generation(1), false);
+    expect(engine.shardStatistics(0).keys).to.equal(4_000);
+  });
+});
