@@ -88,6 +88,7 @@ class Node {
       parking: new WaitingOperations({ operationsMax: 10_000, bytesMax: MiB }),
       otherLeader: () => undefined,
       sessions: () => undefined,
+      isReplicated: () => false,
     };
     this.#context = context as GrpcContext;
   }

@@ -57,6 +57,8 @@ export interface GrpcContext {
   readonly otherLeader: (shard: number) => string | undefined;
   /** The session table of a shard, with the answers of writes that have a request ID. */
   readonly sessions: (shard: number) => Sessions | undefined;
+  /** Whether writes of the shard wait for other replicas. */
+  readonly isReplicated: (shard: number) => boolean;
   /**
    * Begins to hand leadership over to a node. Returns the reason if that is refused. The topology
    * shows the result.

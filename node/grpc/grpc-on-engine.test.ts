@@ -10,12 +10,14 @@ import {
   SetRequest,
   TouchRequest,
 } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { keyToShard } from '@r-db/proto/slots.ts';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { after, before, describe, it } from 'mocha';
 import { attachEngine, createArena } from '../engine/engine.ts';
 import type { Engine } from '../engine/types.ts';
+import { Sessions } from '../replication/core/session-table.ts';
 import {
   callUnary,
   collectMessages,
@@ -220,6 +222,24 @@ describe('gRPC over the engine', () => {
       }),
       { numRuns: randomRuns(100) },
     );
+  });
+
+  it('gives followers the answers of writes that succeed without a change', async () => {
+    await batch([setOf('{same}', 'v')]);
+    await using replicated = await startGrpcHarness(engine, { isReplicated: true });
+    const touch = TouchRequest.fromPartial({ key: Buffer.from('{same}') });
+    touch.expiry = { $case: 'removeExpiry', value: true };
+    await callUnary(replicated.keyValue, replicated.keyValue.batch, {
+      operations: [deleteOf('{same}absent'), op({ $case: 'touch', value: touch })],
+      consistency: 0,
+      requestId: { session: Buffer.alloc(16), number: 1n, answeredBelow: 1n },
+    });
+    const leader = replicated.sessions(keyToShard('{same}', shardCount));
+    const follower = new Sessions();
+    follower.applyEntry(leader.sealEntry(Buffer.from('engine'), Date.now()));
+    leader.commitSealed();
+    expect(follower.size).to.equal(1);
+    expect(follower.encode()).to.deep.equal(leader.encode());
   });
 
   it('gives the same answers as the engine of maps', async () => {

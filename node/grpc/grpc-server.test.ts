@@ -202,6 +202,7 @@ describe('the gRPC server', () => {
         batches: new Batches({ engine: engine.asEngine(), onGathered: () => undefined }),
         otherLeader: () => undefined,
         sessions: () => undefined,
+        isReplicated: () => false,
         readCopy: () => 'elsewhere' as const,
         requestMove: async () => undefined,
         handOver: async () => undefined,

@@ -61,6 +61,7 @@ export interface GrpcOptions {
   readonly batches: Batches;
   readonly otherLeader: GrpcContext['otherLeader'];
   readonly sessions: GrpcContext['sessions'];
+  readonly isReplicated: GrpcContext['isReplicated'];
   readonly handOver: GrpcContext['handOver'];
   readonly readCopy: GrpcContext['readCopy'];
   readonly requestMove: GrpcContext['requestMove'];
@@ -218,6 +219,7 @@ function addServices(
     batches,
     otherLeader,
     sessions,
+    isReplicated: options.isReplicated,
     handOver,
     readCopy,
     requestMove,

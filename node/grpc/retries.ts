@@ -71,10 +71,11 @@ export class Retries {
     const sessions = this.#context.sessions(shard);
     if (status === 'not-leader' || status === 'not-enough-in-sync') {
       sessions?.abandonRequest(id);
-    } else if (status === 'ok' || isUncommitted) {
+    } else if (isUncommitted || (status === 'ok' && !this.#context.isReplicated(shard))) {
       sessions?.recordAnswer(id, WireResult.encode(answer).finish());
       this.#recorded.add(shard);
     } else {
+      // A write can also succeed without a change, such as a touch with the same expiry.
       sessions?.deferAnswer(id, WireResult.encode(answer).finish());
     }
   }

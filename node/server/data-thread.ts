@@ -308,6 +308,7 @@ class DataThread {
         }),
         otherLeader: (shard) => this.#host?.otherLeader(shard),
         sessions: (shard) => this.#host?.sessions(shard),
+        isReplicated: (shard) => this.#host?.isReplicated(shard) ?? false,
         handOver: async (order) => this.#host?.handOver(order),
         readCopy: (shard) => this.#host?.readCopy(shard) ?? 'elsewhere',
         requestMove: this.#requestMove,

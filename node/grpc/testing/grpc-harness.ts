@@ -28,6 +28,7 @@ export interface GrpcHarness extends AsyncDisposable {
   readonly address: string;
   readonly keyValue: KeyValueClient;
   readonly cluster: ClusterClient;
+  readonly sessions: (shard: number) => Sessions;
   readonly faults: unknown[];
   /** Faults that would have ended a real process. */
   readonly unrecorded: readonly unknown[];
@@ -52,6 +53,7 @@ export async function startGrpcHarness(
     callBytesMax = 2 ** 28,
     certificates = undefined as Certificates | undefined,
     readCopy = (() => 'elsewhere') as GrpcContext['readCopy'],
+    isReplicated = false,
     users = new UserDirectory(),
     workMs = (): number => Math.floor(performance.now()),
   } = {},
@@ -94,6 +96,7 @@ export async function startGrpcHarness(
     batches: new Batches({ engine, onGathered: () => undefined }),
     otherLeader: (shard) => otherLeaders.get(shard),
     sessions,
+    isReplicated: () => isReplicated,
     readCopy,
     requestMove: async (order) => {
       moves.push(order);
@@ -122,6 +125,7 @@ export async function startGrpcHarness(
     address,
     keyValue,
     cluster,
+    sessions,
     faults,
     unrecorded,
     handOvers,

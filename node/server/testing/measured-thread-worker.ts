@@ -39,6 +39,7 @@ const grpc = await startGrpcServer({
   figures: () => ({ uptimeMs: 0, connections: 0, anyPort: 0 }),
   otherLeader: () => undefined,
   sessions: () => sessions,
+  isReplicated: () => false,
   readCopy: () => 'elsewhere',
   requestMove: async () => undefined,
   handOver: async () => undefined,
