@@ -72,10 +72,24 @@ describe('a command that exceeds a limit', () => {
     expect(ask('GET', '{t}k')).to.equal(kept);
   });
 
+  it('undoes a script whose error does not fit into the output window', () => {
+    const source = `redis.call('DEL', KEYS[1]) redis.pcall('RPUSH', KEYS[1], ARGV[1]) return {err = ARGV[1]}`;
+    expect(ask('EVAL', source, '1', '{t}k', long)).to.match(/^-.*x\r\n$/);
+    expect(ask('GET', '{t}k')).to.equal(kept);
+  });
+
   it('undoes a transaction whose script needs too much memory', () => {
     const script = ['EVAL', `return string.rep('x', 400000000)`, '1', '{t}k'];
     expect(runTransaction(['DEL', '{t}k'], script)).to.contain(aborted);
     expect(ask('GET', '{t}k')).to.equal(kept);
+  });
+
+  it('undoes a transaction whose script is too long, but not one with a syntax error', () => {
+    const runSource = (source: string) => runTransaction(['DEL', '{t}k'], ['EVAL', source, '0']);
+    for (const source of [' '.repeat(70_000), 'f()'.repeat(12_000)]) {
+      expect(runSource(source)).to.contain(aborted);
+    }
+    expect(runSource('return (')).to.match(/^\*2\r\n:1\r\n-ERR Error compiling/);
   });
 
   it('undoes nothing if its script continues', () => {

@@ -121,7 +121,9 @@ export class ScriptRunner implements ScriptHost {
     try {
       script = this.#findScript(name, source);
     } catch (error) {
-      return this.#reply(encodeError(compileError(error)));
+      const text = compileError(error);
+      if (sourceLimit.test(text)) this.#calls.undo();
+      return this.#reply(encodeError(text));
     }
     const slot = count === 0 ? -1 : this.#calls.slotOf(firstKey, count);
     if (script === undefined) return this.#refuseUnknown(slot);
@@ -259,6 +261,9 @@ interface ScriptCall {
   readonly words: readonly string[];
   readonly protocol: 2 | 3;
 }
+
+/** Redis would compile a script with such an error, so its transaction is undone. */
+const sourceLimit = /user_script:\d+: a script may have at most /;
 
 /** The runner whose script is running. */
 let timed: ScriptRunner | undefined;

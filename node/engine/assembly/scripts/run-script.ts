@@ -100,7 +100,10 @@ export function executeScript(thread: Thread): i32 {
   if (result == SCRIPT_PARKS) return STOP_PARK;
   if (result == SCRIPT_REPEATS) return STOP_PUBLISH;
   if (result == SCRIPT_OUTPUT_FULL) return STOP_OUTPUT_FULL;
-  if (result == SCRIPT_LONG_REPLY) return STOP_LONG_VALUE;
+  if (result == SCRIPT_LONG_REPLY) {
+    if (thread.exceedsLimit != 0 && load<u8>(thread.address) == 45) undoScript(thread.id);
+    return STOP_LONG_VALUE;
+  }
   const end = result == SCRIPT_REPLIED ? thread.out : start + result;
   thread.errors = load<u8>(start) == 45 ? 1 : 0;
   if (thread.errors != 0 && thread.exceedsLimit != 0) undoScript(thread.id);
