@@ -7,11 +7,16 @@ interface KnownDifference {
   readonly reply: string;
 }
 
+const undone = '-EXECABORT Transaction discarded because of: ERR';
+
 const differences: readonly KnownDifference[] = [
   { reason: 'shorter values', reply: '-ERR bit offset is not an integer or out of range' },
   { reason: 'not in transactions', reply: '-ERR Command not allowed inside a transaction' },
   { reason: 'each database has its own slots', reply: '-ERR databases have different slots' },
   { reason: 'not in scripts', reply: '-ERR This command is not allowed from script' },
+  { reason: 'limits undo transactions', reply: `${undone} bit offset is not` },
+  { reason: 'limits undo transactions', reply: `${undone} string exceeds maximum` },
+  { reason: 'limits undo transactions', reply: `${undone} databases have different slots` },
 ];
 
 /** Ranges of names have no defined result if the members have different scores. Redis then returns some of them. */
