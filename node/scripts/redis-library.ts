@@ -192,14 +192,19 @@ class CommandCaller {
   call(values: readonly LuaValue[]): LuaValue {
     if (needsStackCheck()) requireStack();
     const words = toWords(values);
-    const { calls } = this.#options;
     const problem = this.#options.findProblem(words);
     if (problem !== undefined) return refuse(problem);
+    const result = this.#callEngine(words);
+    if (result === CallResult.Done || result === CallResult.Failed) return this.#reader.read();
+    return this.#handle(result, words);
+  }
+
+  #callEngine(words: readonly string[]): CallResult {
+    const { calls } = this.#options;
     const result = calls.call(words);
     // The engine has counted the work itself. These steps only lead to the next look at the clock.
     spendSteps(20 + Math.min(calls.lastWork * scriptLimits.stepsOfWork, stepsBetweenChecks));
-    if (result === CallResult.Done || result === CallResult.Failed) return this.#reader.read();
-    return this.#handle(result, words);
+    return result;
   }
 
   #handle(result: CallResult, words: readonly string[]): LuaValue {
@@ -236,7 +241,7 @@ class CommandCaller {
     const { calls } = this.#options;
     let reply: LuaValue;
     const hasMemory = calls.withReplyBuffer(this.#options.replyBytesMax, () => {
-      const result = calls.call(words);
+      const result = this.#callEngine(words);
       if (result === CallResult.OutputFull) {
         throw new ScriptEnd('error', 'ERR the reply to a command of the script is too long');
       }

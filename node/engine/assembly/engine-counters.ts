@@ -3,7 +3,7 @@
  * execute anything here, because the hits are computed from the number of calls.
  */
 import { COMMANDS } from './generated/constants';
-import { counterOf, operationsAt, outputWindow, Thread } from './arena-layout';
+import { counterOf, operationsAt, Thread } from './arena-layout';
 import { idOfShard, Shard } from './twin/shard';
 
 /**
@@ -36,9 +36,11 @@ export function countMiss(thread: Thread): void {
   store<u64>(row, load<u64>(row, 8) + 1, 8);
 }
 
-/** Counts the code of an error reply. The code is the word after the minus. */
-export function countError(thread: Thread): void {
-  const start = outputWindow(thread);
+/**
+ * Counts the code of the error that ends at `thread.out`. The code is the word after the minus. `start`: the address of
+ * this reply, or of an earlier one in the same buffer. Scripts and transactions also reply outside of the output window.
+ */
+export function countError(thread: Thread, start: usize): void {
   let at = thread.out - 2;
   while (at > start && load<u8>(at - 1) != 10) at--;
   const code = codeOf(load<u32>(at, 1), load<u8>(at, 5));

@@ -280,24 +280,26 @@ function finishPieces(thread: Thread): i32 {
 @inline
 function countCommand(thread: Thread): void {
   thread.commands++;
-  countStatistics(thread);
+  countStatistics(thread, outputWindow(thread));
 }
 
-export function countStatistics(thread: Thread): void {
+/** `start`: as for `countError`. */
+export function countStatistics(thread: Thread, start: usize): void {
   if (thread.command < 0) return;
   const counter = counterOf(thread, thread.command);
   store<u64>(counter, load<u64>(counter) + 1);
   if (thread.errors != 0) {
     store<u64>(counter, load<u64>(counter, 8) + 1, 8);
-    countError(thread);
+    countError(thread, start);
   }
 }
 
 /** Executes a command of a transaction. Its reply is a part of the reply to EXEC. */
 export function executeQueued(thread: Thread): i32 {
+  const start = thread.out;
   thread.errors = 0;
   const stop = dispatchCommand(thread);
-  if (stop == PROCEED || stop == REPLIED) countStatistics(thread);
+  if (stop == PROCEED || stop == REPLIED) countStatistics(thread, start);
   return stop;
 }
 

@@ -280,7 +280,7 @@ function runAndCount(thread: Thread): i32 {
   const entries = isWriter ? shard.logEntries : 0;
   thread.errors = 0;
   const stop = listsKeys(thread) ? listKeys(thread, true) : runCommand(thread);
-  if (stop == PROCEED || stop == REPLIED) countStatistics(thread);
+  if (stop == PROCEED || stop == REPLIED) countStatistics(thread, start);
   thread.out = start;
   if (stop == STOP_PARK) return CALL_PARKS;
   if (stop == STOP_OUTPUT_FULL) return CALL_OUTPUT_FULL;
