@@ -11,7 +11,7 @@ function runRepeated(harness: Harness, words: readonly string[], times: number):
 }
 
 describe('searches with a pattern in a transaction', () => {
-  const name = 'a'.repeat(2700);
+  const name = 'a'.repeat(4100);
   const pattern = `*${'a'.repeat(1400)}b`;
   const searches = [
     ['KEYS', `{t}${pattern}`],

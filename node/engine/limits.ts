@@ -259,7 +259,8 @@ export const engineLimits = {
   scannedElementsMax: 8192,
   scannedBytesMax: 1_048_576,
   /**
-   * The sum of the products of both lengths when HSCAN and its relatives match patterns. This takes at most 4 ms.
+   * Steps of matching a pattern in HSCAN and its relatives, and in KEYS or SCAN of a transaction or script. A step
+   * compares one byte, or skips up to 16 behind a star. All of them take about 10 ms.
    */
   elementMatchStepsMax: 4_000_000,
   /** Keys that KEYS can search in a transaction, which can't be interrupted. They include those of adjacent slots. */

@@ -96,7 +96,7 @@ describe('transactions', () => {
       const pairs = Array.from({ length: 1_024 }, (_, index) => [`{t}${first + index}`, 'x']);
       run(harness, ['MSET', ...pairs.flat()]);
       if (first === 0) {
-        const long = `{t}*${'x'.repeat(2_000)}`;
+        const long = `{t}*[${'x'.repeat(2_000)}]`;
         expect(chunk(harness, `MULTI, KEYS ${long}, EXEC`)).to.match(tooLong);
         expect(chunk(harness, 'MULTI, KEYS {t}*, EXEC')).to.include('*1\r\n*1024\r\n');
       }

@@ -37,4 +37,10 @@ describe('KEYS in a script', () => {
     run(harness, ['SET', 'another', 'x']);
     expect(run(harness, search)).to.match(/^-ERR KEYS in a script can only search 131072 keys/);
   });
+
+  it('counts a long pattern as work, also if no key is as long', () => {
+    const harness = makeDatabase(0);
+    run(harness, ['EVAL', 'redis.call("KEYS", ARGV[1])', '0', 'a'.repeat(200_000)]);
+    expect(harness.engine.scriptCalls.lastWork).to.be.above(100);
+  });
 });

@@ -4,7 +4,6 @@
  * meantime, and also after a failover.
  */
 import {
-  ELEMENT_MATCH_STEPS_MAX,
   MESSAGE_INVALID_CURSOR,
   MESSAGE_INVALID_CURSOR_LENGTH,
   MESSAGE_LONG_PATTERN,
@@ -23,7 +22,7 @@ import { numberScratch, Thread } from '../arena-layout';
 import { countMatchWork, fail, PROCEED } from '../commands/command-access';
 import { failNotAnInteger } from '../commands/increments';
 import { argumentAt, argumentLength, optionAt } from '../commands/names';
-import { matchesGlob } from '../memory/match-glob';
+import { exceedsMatchSteps, matchesGlob } from '../memory/match-glob';
 import { isInteger, isSpace, parsedInteger, writeUnsigned } from '../resp/numbers';
 import { writeArrayHeader, writeBulk } from '../resp/write-reply';
 import { TYPE_HASH, TYPE_SORTED_SET } from '../twin/record-type';
@@ -140,27 +139,27 @@ function replyScanned(
   const headerAt = thread.out;
   thread.out += HEADER_BYTES;
   let items: u32 = 0;
-  let steps: u64 = 0;
+  thread.number = 0;
   selectFirst(target, <u32>cursor);
   do {
     for (let at = target.page; at < target.end; at = elementEnd(at, width)) {
       if (!isBetween(at, cursor, next) || (canBeGone && isGone(thread, itemEnd(at)))) continue;
       if (pattern != 0) {
         const length = textLength(at, numberScratch(thread));
-        steps += <u64>length * argumentLength(thread, pattern);
-        if (steps > ELEMENT_MATCH_STEPS_MAX) {
-          countMatchWork(thread, steps);
+        const matches = isMatch(thread, pattern, textOf(at, numberScratch(thread)), length);
+        if (exceedsMatchSteps(thread)) {
+          countMatchWork(thread, thread.number);
           dropReply(thread, start);
           return fail(thread, MESSAGE_LONG_PATTERN, MESSAGE_LONG_PATTERN_LENGTH);
         }
-        if (!isMatch(thread, pattern, textOf(at, numberScratch(thread)), length)) continue;
+        if (!matches) continue;
       }
       replyItem(thread, at);
       if (withValues) replyItem(thread, itemEnd(at));
       items += withValues ? 2 : 1;
     }
   } while (selectNext(target, next));
-  countMatchWork(thread, steps);
+  countMatchWork(thread, thread.number);
   const header = writeArrayHeader(headerAt, items);
   const from = headerAt + HEADER_BYTES;
   memory.copy(headerAt + header, from, thread.out - from);
@@ -172,7 +171,7 @@ function replyScanned(
 function isMatch(thread: Thread, pattern: u32, text: usize, length: u32): bool {
   const from = argumentAt(thread, pattern);
   const patternLength = argumentLength(thread, pattern);
-  return (patternLength == 1 && load<u8>(from) == 42) || matchesGlob(from, patternLength, text, length);
+  return (patternLength == 1 && load<u8>(from) == 42) || matchesGlob(thread, from, patternLength, text, length, 0);
 }
 
 // @ts-ignore: decorator

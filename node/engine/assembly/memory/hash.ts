@@ -124,7 +124,7 @@ function slotOfTagged(key: usize, length: u32, open: u32): u32 {
  */
 // @ts-ignore: decorator
 @inline
-function findByte(from: usize, length: u32, byte: u8): u32 {
+export function findByte(from: usize, length: u32, byte: u8): u32 {
   const pattern = i8x16.splat(<i8>byte);
   for (let at: u32 = 0; at < length; at += 16) {
     const hits = i8x16.bitmask(i8x16.eq(v128.load(from + at), pattern));

@@ -5,7 +5,6 @@
 import {
   CMD_KEYS,
   CMD_SCAN,
-  ELEMENT_MATCH_STEPS_MAX,
   LISTED_KEYS_MAX,
   MESSAGE_INVALID_CURSOR,
   MESSAGE_INVALID_CURSOR_LENGTH,
@@ -40,9 +39,10 @@ import {
 } from '../commands/command-access';
 import { argumentAt, argumentLength, optionAt } from '../commands/names';
 import { mayAnswer } from '../gate';
+import { equalBytes } from '../memory/bytes';
 import { slotOf } from '../memory/hash';
 import { databaseOf, keyBytesOf, slotOfDatabase } from '../memory/key-length';
-import { matchesGlob } from '../memory/match-glob';
+import { exceedsMatchSteps, isPlainByte, matchesGlob } from '../memory/match-glob';
 import { toAddress } from '../memory/references';
 import { isInteger, parsedInteger } from '../resp/numbers';
 import { writeArrayHeader, writeBulk } from '../resp/write-reply';
@@ -62,9 +62,6 @@ import {
 import { tablesOf } from '../twin/table-directory';
 
 const STAR: u32 = 42;
-const QUESTION: u32 = 63;
-const BRACKET: u32 = 91;
-const BACKSLASH: u32 = 92;
 const OPEN: u32 = 123;
 const CLOSE: u32 = 125;
 
@@ -100,11 +97,7 @@ export function slotOfPattern(thread: Thread): i32 {
 /** Returns the length of the text before the first special character. */
 function plainLength(pattern: usize, length: u32): u32 {
   let at: u32 = 0;
-  while (at < length) {
-    const byte = <u32>load<u8>(pattern + at);
-    if (byte == STAR || byte == QUESTION || byte == BRACKET || byte == BACKSLASH) break;
-    at++;
-  }
+  while (at < length && isPlainByte(load<u8>(pattern + at))) at++;
   return at;
 }
 
@@ -161,6 +154,8 @@ function listMatching(thread: Thread, pattern: u32, type: u32, isInScript: bool)
   const shard = shardOfCell(cell);
   const started = startRead(thread, shard);
   if (started != PROCEED) return started;
+  const plain = plainLength(argumentAt(thread, pattern), argumentLength(thread, pattern));
+  countMatchWork(thread, plain);
   const counters = countersOf(cell);
   const records = counters.keys + counters.pages;
   if (records > (isInScript ? SCRIPT_LISTED_KEYS_MAX : LISTED_KEYS_MAX)) return failLongSearch(thread, isInScript);
@@ -177,7 +172,7 @@ function listMatching(thread: Thread, pattern: u32, type: u32, isInScript: bool)
     let table = tableAt(toAddress(load<u32>(tablesOf(side) + (<usize>index << 2))));
     index += <u32>1 << (side.depth - table.depth);
     while (addressOfTable(table) != 0) {
-      const stop = listTable(thread, table, pattern, type);
+      const stop = listTable(thread, table, pattern, plain, type);
       if (stop != PROCEED) {
         countMatchWork(thread, thread.number);
         thread.out = start;
@@ -205,12 +200,12 @@ function failLongSearch(thread: Thread, isInScript: bool): i32 {
 /**
  * Adds the matching keys of one table. Counts them in `thread.length`, and the steps of comparisons in
  * `thread.number`. Returns STOP_OUTPUT_FULL without room for them, and REPLIED after too many steps.
+ * `plain`: the `plainLength` of the pattern.
  */
-function listTable(thread: Thread, table: Table, argument: u32, type: u32): i32 {
+function listTable(thread: Thread, table: Table, argument: u32, plain: u32, type: u32): i32 {
   if (table.live == 0) return PROCEED;
   const pattern = argumentAt(thread, argument);
   const length = argumentLength(thread, argument);
-  const plain = plainLength(pattern, length);
   const isAll = argument == 0 || (length == 1 && load<u8>(pattern) == STAR);
   const slots = table.groups << 4;
   for (let index: u32 = 0; index < slots; index++) {
@@ -221,10 +216,11 @@ function listTable(thread: Thread, table: Table, argument: u32, type: u32): i32 
     const bytes = keyBytesOf(keyLength(record));
     if (!isAll) {
       if (bytes < plain) continue;
-      const hasStart = memory.compare(key, pattern, <usize>plain) == 0;
-      thread.number += <i64>(plain >> 3) + (hasStart ? <i64>(bytes - plain + 1) * (length - plain) : 0);
-      if (thread.number > <i64>ELEMENT_MATCH_STEPS_MAX) return REPLIED;
-      if (!hasStart || !matchesGlob(pattern, length, key, bytes)) continue;
+      const hasStart = equalBytes(key, pattern, plain);
+      thread.number += <i64>(plain >> 3);
+      const matches = hasStart && matchesGlob(thread, pattern, length, key, bytes, plain);
+      if (exceedsMatchSteps(thread)) return REPLIED;
+      if (!matches) continue;
     }
     if (thread.out + bytes + KEY_SLACK > thread.outLimit) return STOP_OUTPUT_FULL;
     thread.out += writeBulk(thread.out, key, bytes);
