@@ -19,8 +19,8 @@ export const limitErrors = {
   TOO_MANY_HYPER_LOG_LOGS: `-ERR PFCOUNT and PFMERGE may have at most ${engineLimits.hyperLogLogsMax} keys: send several\r\n`,
   KEYS_IN_TRANSACTION:
     '-ERR KEYS in a transaction needs a pattern that begins with a {tag}, or another database than 0\r\n',
-  LONG_KEYS: `-ERR KEYS in a transaction can only search ${engineLimits.listedKeysMax} keys, or fewer with a long pattern: send it before MULTI\r\n`,
-  LONG_KEYS_IN_SCRIPT: `-ERR KEYS in a script can only search ${engineLimits.scriptListedKeysMax} keys, or fewer with a long pattern: give the application a database of its own\r\n`,
+  LONG_KEYS: `-ERR KEYS or SCAN in a transaction can only search ${engineLimits.listedKeysMax} keys, or fewer with a long pattern: send it before MULTI\r\n`,
+  LONG_KEYS_IN_SCRIPT: `-ERR KEYS or SCAN in a script can only search ${engineLimits.scriptListedKeysMax} keys, or fewer with a long pattern: give the application a database of its own\r\n`,
   OTHER_DATABASE:
     '-ERR databases have different slots: use MOVE or COPY on the port any, outside of MULTI and scripts\r\n',
   LCS_TOO_LONG: '-ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len\r\n',

@@ -91,7 +91,7 @@ describe('transactions', () => {
   it('refuse KEYS if it would take too long', () => {
     const harness = makeHarness();
     const tooLong =
-      /^\+OK\r\n\+QUEUED\r\n\*1\r\n-ERR KEYS in a transaction can only search 16384 keys/;
+      /^\+OK\r\n\+QUEUED\r\n\*1\r\n-ERR KEYS or SCAN in a transaction can only search 16384 keys/;
     for (let first = 0; first <= 16_384; first += 1_024) {
       const pairs = Array.from({ length: 1_024 }, (_, index) => [`{t}${first + index}`, 'x']);
       run(harness, ['MSET', ...pairs.flat()]);

@@ -35,7 +35,9 @@ describe('KEYS in a script', () => {
     const search = ['EVAL', 'return #redis.call("KEYS", "r2000?")', '0'];
     expect(run(harness, search)).to.equal(':10\r\n');
     run(harness, ['SET', 'another', 'x']);
-    expect(run(harness, search)).to.match(/^-ERR KEYS in a script can only search 131072 keys/);
+    expect(run(harness, search)).to.match(
+      /^-ERR KEYS or SCAN in a script can only search 131072 keys/,
+    );
   });
 
   it('counts a long pattern as work, also if no key is as long', () => {
