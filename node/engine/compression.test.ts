@@ -95,6 +95,24 @@ describe('compression', function () {
     expect(engine.compressionStatistics().values).to.equal(20_000);
   });
 
+  it('lets a load continue if there is no memory for compressed copies', () => {
+    const source = makeHarness({ shards: 1 });
+    for (let key = 0; key < 3_000; key++) run(source, ['SET', `{a}${key}`, 'text '.repeat(1_600)]);
+    const { engine } = makeHarness({ shards: 1, budgetBytes: 16 * 2 ** 20 });
+    engine.publish(0, { role: 'elsewhere' });
+    let cursor = 0n;
+    do {
+      const part = source.engine.takeCut(0, cursor, 2 ** 18);
+      expect(engine.installCut(0, part.cut, true)).to.equal('installed');
+      cursor = part.cursor;
+    } while (cursor !== 0n);
+    engine.setCompression(true);
+    for (let slices = 0; engine.awaitsCompression({ keptBytes: 0, stepShare: 0 }); slices++) {
+      expect(slices).to.be.below(5_000);
+      engine.compress();
+    }
+  });
+
   it('compresses longer values without a dictionary', () => {
     const harness = makeHarness();
     const { engine } = harness;

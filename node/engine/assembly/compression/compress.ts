@@ -219,7 +219,7 @@ function beginWalk(state: Compression): void {
 
 function walkCells(thread: Thread, state: Compression): void {
   if (state.cell >= CELL_COUNT) {
-    // If shards were skipped, the next walk begins when there is a little more data.
+    // If shards or tables were skipped, the next walk begins when there is a little more data.
     if (state.skipped != 0) state.walkedBytes = 0;
     noteWalkEnd(state);
     state.phase = REST;

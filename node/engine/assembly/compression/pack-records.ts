@@ -106,7 +106,12 @@ export function packTable(thread: Thread, state: Compression, cell: Cell, start:
       if (record == 0 || !isWorthTrying(state, record)) continue;
       if (!mayMoveMore(thread) || state.sliceBytes > SLICE_BYTES) return false;
       const copy = packRecord(thread, state, record);
-      if (copy == 0) continue;
+      if (copy == 0) {
+        if (!isWorthTrying(state, record)) continue;
+        // There is no memory for a copy. Each slice would try the same records, and the walk would never end.
+        state.skipped++;
+        return true;
+      }
       const hash = hashOfRecord(record);
       const slot = findRecord(tableOf(other, hash), hash, record);
       if (slot == 0) unreachable();

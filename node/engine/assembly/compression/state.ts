@@ -32,7 +32,7 @@ export class Compression {
   seenCoded: f64;
   /** Length of codes for each byte of the sample from which the dictionary was learned. */
   learnedRatio: f64;
-  /** Shards that were busy, so the walk has skipped them. */
+  /** What the walk has skipped: busy shards, and tables for whose copies there was no memory. */
   skipped: u32;
   /** Calls until the next walk or the next attempt to learn. */
   pause: u32;
