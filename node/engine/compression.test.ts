@@ -95,6 +95,21 @@ describe('compression', function () {
     expect(engine.compressionStatistics().values).to.equal(20_000);
   });
 
+  it('continues while a writer takes all memory that becomes free', () => {
+    const harness = makeHarness({ budgetBytes: 16 * 2 ** 20 });
+    const { engine } = harness;
+    engine.setCompression(true);
+    const noise = Array.from({ length: 20 }, (_, part) => hash('sha512', `${part}`, 'base64'));
+    const value = noise.join('').padEnd(5_000);
+    let keys = 0;
+    for (let idle = 0; idle < 1_000; idle++) {
+      for (; run(harness, ['SET', `${keys}`, value]) === '+OK\r\n'; keys++) idle = 0;
+      engine.compress();
+      engine.compact();
+    }
+    expect(engine.compressionStatistics().values).to.be.above(keys * 0.99);
+  });
+
   it('lets a load continue if there is no memory for compressed copies', () => {
     const source = makeHarness({ shards: 1 });
     for (let key = 0; key < 3_000; key++) run(source, ['SET', `{a}${key}`, 'text '.repeat(1_600)]);

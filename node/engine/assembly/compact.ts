@@ -13,6 +13,7 @@
  */
 import { BREAK_FREE_MOVED, CELL_COUNT, CHECK_HEAP, COMPACT_EAGERLY } from './generated/constants';
 import { Header, header, Thread, threadAt, UNIT_BITS, UNIT_BYTES } from './arena-layout';
+import { mustReturnReserve } from './compression/borrowed-memory';
 import { needsFreeUnits } from './eviction/memory-need';
 import { countRun, flushMagazines } from './memory/allocator';
 import {
@@ -134,6 +135,7 @@ function indexBytes(): i64 {
  */
 function isWasteful(): bool {
   const arena = header();
+  if (mustReturnReserve()) return wastedUnits() > arena.budgetUnits >> 6;
   const isShort = arena.usedUnits > arena.budgetUnits - (arena.budgetUnits >> 2);
   const most = isShort ? arena.budgetUnits >> 4 : max(arena.usedUnits >> 3, arena.budgetUnits >> 6);
   return wastedUnits() > most || needsFreeUnits();

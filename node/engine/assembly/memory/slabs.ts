@@ -15,6 +15,7 @@ import {
   SIZE_CLASSES,
   UNIT_BITS,
 } from '../arena-layout';
+import { mustReturnReserve } from '../compression/borrowed-memory';
 import { classBytes, objectsPerRefill, slabUnits } from './classes';
 import {
   allocateRun,
@@ -24,6 +25,7 @@ import {
   LENGTH_MASK,
   lockAllocator,
   mapEntry,
+  ORDINARY,
   unlockAllocator,
 } from './runs';
 import { toAddress, toReference } from './references';
@@ -99,6 +101,7 @@ export function unitsOfWord(word: u32): u32 {
 
 /** Fills an empty magazine. */
 export function refillMagazine(magazine: usize, sizeClass: i32, level: i32): void {
+  if (level == ORDINARY && mustReturnReserve()) return;
   const bytes = classBytes(sizeClass);
   const wanted = objectsPerRefill(bytes);
   let first: usize = 0;
