@@ -1,8 +1,10 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createInterface } from 'node:readline';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Client } from '../rdb-client.ts';
 import { ClusterWriter } from './cluster-writer.ts';
+import { compressionCheckBytes } from './limits.ts';
 
 type Topology = ReturnType<Client['topology']>;
 
@@ -28,5 +30,34 @@ describe('the writer of imports', () => {
     for (const socket of sockets) socket.destroy();
     await writer[Symbol.asyncDispose]().catch(() => undefined);
     server.close();
+  });
+
+  it('sends no more values while the compression of a node is behind', async () => {
+    let questions = 0;
+    const questionsAtWrites: number[] = [];
+    await using server = createServer((socket) => {
+      const lines = createInterface(socket).on('error', () => undefined);
+      lines.on('line', (line) => {
+        if (line === 'SET') questionsAtWrites.push(questions);
+        if (line === 'INFO') {
+          socket.write(`+compression_enabled:1 compression_behind:${++questions < 3 ? 1 : 0}\r\n`);
+        } else if (/^(SET|CONFIG|PING)$/.test(line)) socket.write('+OK\r\n');
+      });
+    });
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    const { port } = server.address() as AddressInfo;
+    const node = { name: 'a', grpc: '127.0.0.1:1', resp: `127.0.0.1:${port}` };
+    const client = {
+      topology: () => ({ shards: [], nodes: [node] }) as unknown as Topology,
+      stats: async () => ({ anyPort: port }) as Awaited<ReturnType<Client['stats']>>,
+    };
+    const { signal } = new AbortController();
+    const options = { access: {}, timeoutMs: 10_000, signal, onRefusal: () => undefined };
+    await using writer = await ClusterWriter.open(client, options);
+    const key = Buffer.from('key');
+    await writer.write(0, key, [['SET', key, 'v'.repeat(compressionCheckBytes)]]);
+    await writer.write(0, key, [['SET', key, 'v']]);
+    await writer.settle();
+    expect(questionsAtWrites).to.deep.equal([0, 3]);
   });
 });

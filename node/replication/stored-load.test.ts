@@ -1,8 +1,10 @@
 import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { encodeVersion } from '../engine/content.ts';
 import { compressWhole, makeHarness, run } from '../engine/testing/engine-harness.ts';
 import { generation } from './core/identity.ts';
+import { start } from './core/position.ts';
 import { MemoryReserve } from './memory-reserve.ts';
 import { ReplicaData } from './replica-data.ts';
 import type { ReplicaVolume } from './replica-volume.ts';
@@ -21,6 +23,7 @@ describe('the load of a stored copy', () => {
     engine.publish(0, { role: 'elsewhere' });
     while (!engine.dropShard(0, 100));
     engine.setCompression(true);
+    const entry = { ...start, content: encodeVersion(1n), checksum: 0 };
     const volume: Partial<ReplicaVolume> = {
       addName: () => undefined,
       whenSynced: (task) => task(),
@@ -29,7 +32,10 @@ describe('the load of a stored copy', () => {
         let cursor = 0n;
         do {
           const part = source.engine.takeCut(0, cursor, 2 ** 18);
-          while (into.install(part.cut) === undefined) compressWhole({ engine });
+          while (into.install(part.cut) === undefined) {
+            expect(into.apply([entry]), 'entries wait, too').to.equal(false);
+            compressWhole({ engine });
+          }
           expect(engine.memoryStatistics().used).to.be.below(options.budgetBytes);
           cursor = part.cursor;
         } while (cursor !== 0n);

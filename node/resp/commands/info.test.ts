@@ -64,6 +64,9 @@ describe('INFO', () => {
       expect(fields.get('used_memory_dataset_perc')).to.match(/^\d+\.\d\d%$/);
       const ratio = Number(fields.get('used_memory_rss')) / used;
       expect(Number(fields.get('mem_fragmentation_ratio'))).to.be.closeTo(ratio, 0.01);
+      // Restores and imports read these two.
+      expect(fields.get('compression_enabled')).to.equal('0');
+      expect(fields.get('compression_behind')).to.equal('0');
       expect(fields).to.include.keys('maxmemory', 'total_system_memory', 'mem_clients_normal');
       expect(Number(fields.get('total_net_input_bytes'))).to.be.greaterThan(50);
       const configured = await runCommand(client, 'CONFIG', 'GET', 'maxmemory');
