@@ -284,6 +284,8 @@ export const engineLimits = {
   watchedBytesMax: 1_048_576,
   /** The replies of a transaction, which are collected until its last command has run. */
   transactionReplyBytesMax: 33_554_432,
+  /** The reason in -EXECABORT must fit into `outputSlackBytes`, but the error of a script can have any length. */
+  abortReasonBytesMax: 512,
   /**
    * Bytes that a transaction can write in addition to the longest value. They are in one batch, which each follower
    * receives as one frame.

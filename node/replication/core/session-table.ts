@@ -195,7 +195,7 @@ export class Sessions {
     return result.length <= this.#bounds.sessionResultBytesMax;
   }
 
-  /** Forgets a request that changed nothing, so that it can be executed again. */
+  /** Forgets a request without storing an answer, so that it can be executed again. */
   abandonRequest({ session, number }: RequestId): void {
     const key = sessionKey(session);
     if (this.#pending.get(key)?.get(number) === 'begun') this.#clearPending(key, number);
@@ -278,7 +278,7 @@ export class Sessions {
   applyEntry(content: Uint8Array): Uint8Array {
     const { engine, section } = unframe(content);
     this.#early = undefined;
-    // The entry can end their sessions.
+    // Another leader can have ended a session, which a deferred answer would revive.
     if (!this.#deferred.isEmpty) this.#deferred.clear();
     if (section !== undefined) this.#applySection(section);
     return engine;

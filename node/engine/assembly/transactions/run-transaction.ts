@@ -5,11 +5,12 @@
  *   visible, is replicated and is rolled back as a whole.
  * - A transaction that only reads needs no mutex. All its commands use the same side of the shard.
  * - If a command has to wait, runs out of memory or finds the leadership changed, the whole queue is rolled back.
- *   So it is after one of `limitErrors` (reply-texts.ts), unless it only reads. Other errors are replies, as in Redis.
+ * - A queue with writes is also rolled back after one of `limitErrors` (reply-texts.ts). Other errors are replies, as in Redis.
  * - A transaction that works or writes too much is rolled back, too (transaction-budget.ts).
  * - The queue is kept until the writes are published. If that fails, EXEC runs again.
  */
 import {
+  ABORT_REASON_BYTES_MAX,
   CMD_EXEC,
   MESSAGE_EXEC_ABORT,
   MESSAGE_EXEC_ABORT_LENGTH,
@@ -72,8 +73,6 @@ const OUT_OF_MEMORY: i32 = -3;
 const TOO_LONG: i32 = -4;
 /** The error of the command begins at `thread.out`. */
 const EXCEEDS_LIMIT: i32 = -5;
-/** The error of a script can have any length. */
-const REASON_BYTES_MAX: usize = 512;
 /** `-NOR`, the start of the error NOREPLICAS. */
 const NO_REPLICAS: u32 = 0x524f4e2d;
 
@@ -145,7 +144,7 @@ function explainAbort(thread: Thread, start: usize): i32 {
 /** Moves the error at `thread.out` to `to`, and lets the output end behind it. */
 function moveError(thread: Thread, to: usize): void {
   let length: usize = 0;
-  while (length < REASON_BYTES_MAX && load<u8>(thread.out + length) != 13) length++;
+  while (length < <usize>ABORT_REASON_BYTES_MAX && load<u8>(thread.out + length) != 13) length++;
   memory.copy(to, thread.out, length);
   store<u16>(to + length, 0x0a0d);
   thread.out = to + length + 2;
