@@ -13,7 +13,7 @@ import { makeGlobals } from './lua/lua-globals.ts';
 import { caughtValue } from './lua/lua-operators.ts';
 import { beginScript, luaState, spendSteps, usedSteps } from './lua/lua-state.ts';
 import { LuaTable } from './lua/lua-table.ts';
-import { type LuaValue, one, typeName } from './lua/lua-values.ts';
+import { type LuaValue, one, SourceLimitError, typeName } from './lua/lua-values.ts';
 import { resetRandomSeed } from './lua/math-library.ts';
 import { threadMicroseconds } from './processor-time.ts';
 import { makeRedisLibrary, ScriptEnd, scriptProtocol } from './redis-library.ts';
@@ -121,9 +121,8 @@ export class ScriptRunner implements ScriptHost {
     try {
       script = this.#findScript(name, source);
     } catch (error) {
-      const text = compileError(error);
-      if (sourceLimit.test(text)) this.#calls.undo();
-      return this.#reply(encodeError(text));
+      if (error instanceof SourceLimitError) this.#calls.undo();
+      return this.#reply(encodeError(compileError(error)));
     }
     const slot = count === 0 ? -1 : this.#calls.slotOf(firstKey, count);
     if (script === undefined) return this.#refuseUnknown(slot);
@@ -261,9 +260,6 @@ interface ScriptCall {
   readonly words: readonly string[];
   readonly protocol: 2 | 3;
 }
-
-/** Redis would compile a script with such an error, so its transaction is undone. */
-const sourceLimit = /user_script:\d+: a script may have at most /;
 
 /** The runner whose script is running. */
 let timed: ScriptRunner | undefined;

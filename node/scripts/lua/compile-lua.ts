@@ -7,7 +7,7 @@ import { operators } from './lua-operators.ts';
 import { isStackOverflow } from './lua-state.ts';
 import { StatementCompiler } from './lua-statements.ts';
 import type { LuaTable } from './lua-table.ts';
-import { LuaError, type LuaResult, type LuaValue } from './lua-values.ts';
+import { LuaError, type LuaResult, type LuaValue, SourceLimitError } from './lua-values.ts';
 
 /** A compiled script. The first two arguments are its globals KEYS and ARGV. */
 export type LuaChunk = (keys: LuaValue, argv: LuaValue, ...values: LuaValue[]) => LuaResult;
@@ -37,6 +37,6 @@ export function compileLua(source: string, globals: LuaTable): LuaChunk {
 export function requireShortSource(source: string): void {
   const { sourceBytesMax } = scriptLimits;
   if (source.length > sourceBytesMax) {
-    throw new LuaError(`user_script:1: a script may have at most ${sourceBytesMax} bytes`);
+    throw new SourceLimitError(1, `${sourceBytesMax} bytes`);
   }
 }

@@ -6,7 +6,7 @@ import { scriptLimits } from '../limits.ts';
 import { LuaLexer } from './lua-lexer.ts';
 import { FunctionScope } from './lua-scopes.ts';
 import { LuaTable } from './lua-table.ts';
-import { isFunction, type LuaFunction, type LuaValue } from './lua-values.ts';
+import { isFunction, type LuaFunction, type LuaValue, SourceLimitError } from './lua-values.ts';
 
 /** Syntax inside of each other, as in Lua. The compiler and the script need the stack for it. */
 const levelsMax = 200;
@@ -84,9 +84,8 @@ export abstract class ExpressionCompiler {
 
   protected newVariable(): string {
     if (this.#variables >= scriptLimits.variablesMax) {
-      this.lexer.fail(
-        `a script may have at most ${scriptLimits.variablesMax} variables and intermediate results`,
-      );
+      const most = `${scriptLimits.variablesMax} variables and intermediate results`;
+      throw new SourceLimitError(this.lexer.line, most);
     }
     return `v${++this.#variables}`;
   }

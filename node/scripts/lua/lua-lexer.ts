@@ -1,6 +1,6 @@
 /** Splits the source of a Lua 5.1 script into tokens. Each character of the source is one byte. */
 import { scriptLimits } from '../limits.ts';
-import { LuaError } from './lua-values.ts';
+import { LuaError, SourceLimitError } from './lua-values.ts';
 
 const keywords = new Set([
   ...['and', 'break', 'do', 'else', 'elseif', 'end', 'false', 'for', 'function', 'if', 'in'],
@@ -63,7 +63,7 @@ export class LuaLexer {
     this.#blankBytes += this.#at - end;
     if (this.#at - this.#blankBytes > scriptLimits.codeBytesMax) {
       const most = `${scriptLimits.codeBytesMax} bytes without comments and spaces`;
-      this.#throwAt(`a script may have at most ${most}`);
+      throw new SourceLimitError(this.line, most);
     }
     const source = this.#source;
     this.#start = this.#at;

@@ -27,6 +27,13 @@ export class LuaError {
   }
 }
 
+/** A source exceeds a limit that Redis doesn't have. This undoes the transaction of the script. */
+export class SourceLimitError extends LuaError {
+  constructor(line: number, limit: string) {
+    super(`user_script:${line}: a script may have at most ${limit}`);
+  }
+}
+
 export function isMany(result: LuaResult): result is readonly LuaValue[] {
   return typeof result === 'object' && Array.isArray(result);
 }
