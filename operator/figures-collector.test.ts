@@ -3,6 +3,7 @@ import type { NodeFigures } from '@r-db/proto/node-figures.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { FiguresCollector } from './figures-collector.ts';
+import { limits } from './limits.ts';
 import { observeCluster } from './observe-cluster.ts';
 import { World } from './testing/world.ts';
 
@@ -58,6 +59,21 @@ describe('the figures of a cluster', () => {
       isDiskFailing: false,
     });
     expect(figures?.nodes.get('demo-1')).to.include({ cpuUsed: undefined, splitsShards: true });
+  });
+
+  it('explain why a node with full memory does not become ready', async () => {
+    world.kubernetes.broken.add('demo-1');
+    await world.settle();
+    world.offsetMs += limits.unhealthyAfterMs;
+    const explain = async (memoryUsed: number) => {
+      answers.set('demo-1', { memoryUsed });
+      const figures = await collect();
+      expect(figures?.nodes.has('demo-1')).to.equal(false);
+      await world.reconcile({ figures });
+      return world.condition('Degraded')?.message;
+    };
+    expect(await explain(0.5)).to.equal('demo-1: not ready for more than a minute');
+    expect(await explain(1)).to.match(/^demo-1: .* its memory is full.* resources\.limits\.memory/);
   });
 
   it('have no shards until every leader has answered', async () => {

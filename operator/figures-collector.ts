@@ -13,7 +13,7 @@ import { observeCluster } from './observe-cluster.ts';
 import { roundFigure, sumShards } from './plan/build-status.ts';
 import { memoryLevel, memoryText } from './plan/judge-memory.ts';
 import { cpuCoresOf } from './plan/pod-cpu.ts';
-import { isReady } from './plan/pod-health.ts';
+import { isReady, isStarting } from './plan/pod-health.ts';
 import { ledShards } from './plan/serving-copies.ts';
 import { targetOf } from './query-node.ts';
 import { asCluster } from './rdbcluster.ts';
@@ -92,11 +92,16 @@ export class FiguresCollector {
     const led = ledShards(observed);
     const nodes = new Map<string, NodeLoad>();
     const shards = new Map<number, ShardLoad>();
+    const fullStartingNodes = new Set<string>();
     await eachBounded(observed.nodes, limits.requestsAtOnce, async (node) => {
       const { name, pod } = node;
-      const target = isReady(pod) ? targetOf(tools, cluster, node) : undefined;
+      const target = isReady(pod) || isStarting(pod) ? targetOf(tools, cluster, node) : undefined;
       const answer = target && (await tools.fetchFigures(target));
       if (answer === undefined) return;
+      if (!isReady(pod)) {
+        if (memoryLevel(answer.memoryUsed) === 'full') fullStartingNodes.add(name);
+        return;
+      }
       nodes.set(name, loadOf(answer, pod));
       for (const { shard, ...load } of answer.led) {
         const leader = observed.shards.get(shard)?.content?.leader;
@@ -104,7 +109,12 @@ export class FiguresCollector {
       }
     });
     const isWhole = shards.size === led.size && led.size > 0;
-    return { collectedMs: tools.nowMs(), shards: isWhole ? shards : undefined, nodes };
+    return {
+      collectedMs: tools.nowMs(),
+      shards: isWhole ? shards : undefined,
+      nodes,
+      fullStartingNodes,
+    };
   }
 }
 
@@ -124,7 +134,7 @@ function loadOf(answer: NodeFigures, pod: Pod | undefined): NodeLoad {
  */
 function statusText(figures: Figures | undefined): string {
   if (figures === undefined) return '';
-  const { shards, nodes } = figures;
+  const { shards, nodes, fullStartingNodes = [] } = figures;
   const levels = [...nodes]
     .map(([node, { memoryUsed, isDiskFailing, isCutOff }]) =>
       [node, memoryLevel(memoryUsed), isDiskFailing, isCutOff].join(' '),
@@ -132,5 +142,5 @@ function statusText(figures: Figures | undefined): string {
     .sort();
   const data = sumShards(shards);
   const amounts = data === undefined ? '' : `${roundFigure(data.keys)} ${roundFigure(data.bytes)}`;
-  return [amounts, memoryText(nodes), ...levels].join();
+  return [amounts, memoryText(nodes), ...levels, ...[...fullStartingNodes].sort()].join();
 }

@@ -54,8 +54,10 @@ export interface Figures {
    * partial sum would be wrong.
    */
   readonly shards: ReadonlyMap<number, ShardLoad> | undefined;
-  /** The nodes that have answered, by name. */
+  /** The ready nodes that have answered, by name. */
   readonly nodes: ReadonlyMap<string, NodeLoad>;
+  /** Nodes whose memory is full before they are ready. */
+  readonly fullStartingNodes?: ReadonlySet<string>;
 }
 
 export type ShardLoad = Omit<ShardFigures, 'shard'>;

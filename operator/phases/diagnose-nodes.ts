@@ -88,6 +88,10 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   if (uncertain === undefined) {
     return { reason: 'NodesUnhealthy', text: adviseOnDamage(context, pod, text) };
   }
+  if (uncertain === 'late' && context.figures?.fullStartingNodes?.has(pod.metadata.name)) {
+    const advice = "If its copies don't fit, raise resources.limits.memory";
+    return { reason: 'NodesUnhealthy', text: `${text}, and its memory is full. ${advice}` };
+  }
   const warnings = await tools.listWarnings({ kind: 'Pod', ...keyOf(pod) });
   const made = Date.parse(pod.metadata.creationTimestamp ?? '') || 0;
   // During an image pull, ignore older warnings. They may come from a temporary failure.

@@ -5,6 +5,31 @@ import { World } from '../testing/world.ts';
 
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
+describe('the condition Available, while the pod of a leader ends', () => {
+  for (const { replicationFactor, passesProbe, reason } of [
+    { replicationFactor: 3, passesProbe: true, reason: 'ShardsLed' },
+    { replicationFactor: 3, passesProbe: false, reason: 'ShardsWithoutLeader' },
+    { replicationFactor: 1, passesProbe: true, reason: 'ShardsWithoutLeader' },
+  ]) {
+    it(`is ${reason} with ${replicationFactor} copies, if its probe ${passesProbe ? 'passes' : 'fails'}`, async () => {
+      await using world = await World.start();
+      world.kubernetes.graceMs = 10_000;
+      world.create({ replicationFactor });
+      await world.settle();
+      const { Pod } = resourceTypes;
+      const pod = world.get(Pod, 'demo-2');
+      const conditions = [{ type: 'Ready', status: passesProbe ? 'True' : 'False' }];
+      const changed = { ...pod, status: { ...pod.status, conditions } };
+      world.api.objects.replace(Pod, pod as never, changed as never, 'status');
+      world.api.objects.delete(Pod, world.get(Pod, 'demo-2') as never);
+      await world.reconcile();
+      expect(world.reasonOf('Available')).to.equal(reason);
+      expect(world.reasonOf('InSync')).to.equal('ReplicasOutOfSync');
+      expect(world.eventReasons().includes('Unavailable')).to.equal(reason !== 'ShardsLed');
+    });
+  }
+});
+
 describe('Events of a running cluster', () => {
   let world: World;
   beforeEach(async () => {

@@ -13,13 +13,13 @@ import { memoryText } from './judge-memory.ts';
 import { provenImage } from './node-image.ts';
 import { isReady } from './pod-health.ts';
 import { mergeFailovers } from './recent-failovers.ts';
-import { copiesOf, findUnderReplicated, ledShards } from './serving-copies.ts';
+import { availableShards, copiesOf, findUnderReplicated } from './serving-copies.ts';
 
 export function buildStatus(context: Context): RDbClusterStatus {
   const { cluster, observed, resolved, findings, nowMs } = context;
   const before = cluster.status ?? {};
   const copies = copiesOf(observed);
-  const led = ledShards(observed);
+  const led = availableShards(observed);
   const tooFewInSync = [...led].filter(
     (shard) => copies(shard).inSync.size < resolved.minInSyncReplicas,
   );

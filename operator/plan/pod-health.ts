@@ -19,8 +19,17 @@ const failingReasons = new Set([
 const defaultScheduler = 'default-scheduler';
 
 export function isReady(pod: Pod | undefined): boolean {
-  if (pod === undefined || isTerminating(pod)) return false;
-  return conditionOf(pod, 'Ready')?.status === 'True';
+  return pod !== undefined && !isTerminating(pod) && passesProbe(pod);
+}
+
+/** True if the pod may run, but isn't ready, and doesn't end. */
+export function isStarting(pod: Pod | undefined): boolean {
+  return mayRun(pod) && !isTerminating(pod) && !passesProbe(pod);
+}
+
+/** Unlike `isReady`, this is also true in the first seconds after the deletion of a healthy pod. */
+export function passesProbe(pod: Pod | undefined): boolean {
+  return pod !== undefined && conditionOf(pod, 'Ready')?.status === 'True';
 }
 
 /**

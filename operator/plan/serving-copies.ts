@@ -6,7 +6,7 @@ import { type Member, sameMember } from '@r-db/proto/leases.ts';
 import { type Observed, stayingNodes } from '../observe-cluster.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { minInSync, settingIn } from '../specs/config-map.ts';
-import { isReady } from './pod-health.ts';
+import { isReady, passesProbe } from './pod-health.ts';
 
 export interface Copies {
   /** Node of the leader. Undefined if it does not serve. */
@@ -25,13 +25,13 @@ const known = new WeakMap<Observed, CopiesOf>();
 export function copiesOf(observed: Observed): CopiesOf {
   const before = known.get(observed);
   if (before !== undefined) return before;
-  const copies = findCopies(observed);
+  const copies = findCopies(observed, isReady);
   known.set(observed, copies);
   return copies;
 }
 
-function findCopies(observed: Observed): CopiesOf {
-  const serving = servingMembers(observed);
+function findCopies(observed: Observed, podServes: typeof isReady): CopiesOf {
+  const serving = servingMembers(observed, podServes);
   const copies = new Map<number, Copies>();
   for (const [shard, { content }] of observed.shards) {
     if (content === undefined) continue;
@@ -45,13 +45,16 @@ function findCopies(observed: Observed): CopiesOf {
   return (shard) => copies.get(shard) ?? noCopies;
 }
 
-/** Returns the incarnation of each node whose pod is ready. */
-function servingMembers(observed: Observed): ReadonlyMap<string, Member> {
+/** Returns the incarnation of each node whose pod serves. */
+function servingMembers(
+  observed: Observed,
+  podServes: typeof isReady,
+): ReadonlyMap<string, Member> {
   return new Map(
     observed.nodes.flatMap(({ name, pod, lease }) => {
       const { member, podUid } = lease?.content ?? {};
       const current = podUid === undefined || podUid === pod?.metadata.uid;
-      return member !== undefined && current && isReady(pod) ? [[name, member] as const] : [];
+      return member !== undefined && current && podServes(pod) ? [[name, member] as const] : [];
     }),
   );
 }
@@ -60,6 +63,20 @@ function servingMembers(observed: Observed): ReadonlyMap<string, Member> {
 export function ledShards(observed: Observed): ReadonlySet<number> {
   const copies = copiesOf(observed);
   return new Set([...observed.shards.keys()].filter((shard) => copies(shard).leader !== undefined));
+}
+
+/**
+ * Like `ledShards`, but it includes shards whose leader ends and hands over to another serving copy.
+ * Clients notice no outage then. This is only for the status: plans must not rely on such a leader.
+ */
+export function availableShards(observed: Observed): ReadonlySet<number> {
+  const staying = copiesOf(observed);
+  const running = findCopies(observed, passesProbe);
+  return new Set(
+    [...observed.shards.keys()].filter(
+      (shard) => running(shard).leader !== undefined && staying(shard).inSync.size > 0,
+    ),
+  );
 }
 
 /** True if all shards have a leader, and all nodes that stay are ready. */
