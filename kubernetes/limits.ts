@@ -113,6 +113,12 @@ export const podPortReceivedBytesMax = 2 * podPortHeaderBytesMax;
  */
 export const metricsKeptMs = 1_000;
 
+/** A certificate may begin so much later than now, because the clock of its issuer can be ahead. */
+export const certificateEarlyMsMax = 10_000;
+
+/** Length of `tls.crt` and `ca.crt`. Nodes read no longer file. All public authorities need less than half of it. */
+export const certificateFileBytesMax = 512 * 1024;
+
 if (watchSilenceMsMax < 2 * 60_000) throw new Error('a watch must outlast two bookmarks');
 if (watchDurationSecondsMin > watchDurationSecondsMax) throw new Error('empty range');
 if (retryFirstMsDefault > retryLastMsDefault) throw new Error('retries must not become faster');

@@ -1,6 +1,6 @@
 /** Tests TLS with real clients on real nodes, on all ports for clients. */
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -92,6 +92,27 @@ describe('TLS of a cluster', function () {
     await putCertificate('renewed');
     const deadlineMs = Date.now() + 60_000;
     while ((await subject()) !== 'renewed') expect(Date.now()).to.be.below(deadlineMs);
+  });
+
+  it('admits nobody without a certificate once that is required, although ca.crt is missing', async () => {
+    const [secret, settings] = [join(directory, 'secret'), join(directory, 'settings')];
+    await mkdir(settings);
+    for (const name of ['tls.crt', 'tls.key']) await cp(join(directory, name), join(secret, name));
+    await using node = await startLocalCluster({
+      ports: await freePorts(1),
+      shards: 1,
+      settings: { RDB_TLS_DIRECTORY: secret, RDB_CONFIG_DIRECTORY: settings },
+    });
+    const isAdmitted = (): Promise<boolean> =>
+      new Promise((resolve) => {
+        const socket = connectTls({ host: localhost, port: node.ports[0]?.any ?? 0, ca });
+        socket.on('error', () => undefined).on('close', () => resolve(false));
+        socket.on('data', () => resolve(true)).write('QUIT\r\n');
+      });
+    expect(await isAdmitted()).to.equal(true);
+    await writeFile(join(settings, 'RDB_TLS_CLIENT_CERTIFICATES'), 'Required');
+    const deadlineMs = Date.now() + 60_000;
+    while (await isAdmitted()) expect(Date.now()).to.be.below(deadlineMs);
   });
 
   it('can be optional, while clients change to it', async () => {

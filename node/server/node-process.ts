@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import { findValidityProblem } from '@r-db/kubernetes/tls-secret.ts';
 import type { LeaseStore } from '@r-db/leases/lease-store.ts';
 import { nodeLeaseDurationSeconds } from '@r-db/proto/leases.ts';
 import { formatFigures } from '@r-db/proto/node-figures.ts';
@@ -42,7 +43,7 @@ import type { NodeIdentity } from '../runtime/topology.ts';
 import { makeScriptMemory } from '../scripts/shared-scripts.ts';
 import type { Certificates } from '../sockets/tls-acceptor.ts';
 import { AdvertisedName } from './advertised-name.ts';
-import { expiryOf, findExpiry, readCertificates } from './certificates.ts';
+import { expiryOf, reloadCertificates } from './certificates.ts';
 import { Compressor } from './compressor.ts';
 import type { NodeConfiguration } from './configuration.ts';
 import { DataThreads } from './data-threads.ts';
@@ -113,8 +114,9 @@ export class NodeProcess {
     this.#options = options;
     this.#settings = configuration;
     this.#certificates = configuration.certificates;
-    const expired = this.#certificates && findExpiry(this.#certificates, this.#clock.nowMs());
-    if (expired !== undefined) log.error(expired);
+    const problem =
+      this.#certificates && findValidityProblem(this.#certificates, this.#clock.nowMs());
+    if (problem !== undefined) log.error(`${configuration.tlsDirectory} ${problem}`);
     this.identity = identityOf(configuration, options.version);
     const { threads, shards } = configuration;
     const arena = createArena({
@@ -304,24 +306,21 @@ export class NodeProcess {
     this.#threads.postToAll({ kind: 'users', users: this.#readUsers(this.#settings, passwords) });
   }
 
-  /** Keeps the last certificates if the new ones are invalid. */
   #reloadCertificates(): void {
     const { log } = this.#options;
-    try {
-      const certificates = readCertificates(this.#settings);
-      if (certificates === undefined || isDeepStrictEqual(certificates, this.#certificates)) return;
-      const problem = findExpiry(certificates, this.#clock.nowMs());
-      if (problem !== undefined) throw new Error(problem);
-      this.#certificates = certificates;
-      this.#threads.postToAll({ kind: 'certificates', certificates });
-      this.#metrics?.setCertificates(certificates);
-      log.info(
-        { expires: new Date(expiryOf(certificates)).toISOString() },
-        'certificates reloaded',
-      );
-    } catch (error) {
-      log.error(`certificates not reloaded: ${(error as Error).message}`);
-    }
+    const current = this.#certificates;
+    if (current === undefined) return;
+    const { certificates, problems } = reloadCertificates(
+      current,
+      this.#settings,
+      this.#clock.nowMs(),
+    );
+    for (const problem of problems) log.error(`certificates not reloaded: ${problem}`);
+    if (isDeepStrictEqual(certificates, current)) return;
+    this.#certificates = certificates;
+    this.#threads.postToAll({ kind: 'certificates', certificates });
+    this.#metrics?.setCertificates(certificates);
+    log.info({ expires: new Date(expiryOf(certificates)).toISOString() }, 'certificates reloaded');
   }
 
   /** Logs each user whose password can't be used. */

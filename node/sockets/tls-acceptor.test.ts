@@ -1,5 +1,7 @@
 import { once } from 'node:events';
-import { Socket } from 'node:net';
+import { type AddressInfo, createServer, Socket } from 'node:net';
+import { mock } from 'node:test';
+import { connect } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
@@ -17,6 +19,34 @@ describe('the acceptor of TLS', () => {
     }
     await Promise.all(sockets.map((socket) => once(socket.destroy(), 'close')));
     expect(failed).to.have.members([0, 1, 2]);
+  });
+
+  it('resumes no session of a client whose certificate has expired', async () => {
+    const { certificate: ca, issue } = makeAuthority();
+    const acceptor = new TlsAcceptor({ ...issue('node'), authorities: ca, clients: 'Required' });
+    const listener = {
+      onAccepted: (socket: Socket) => socket.once('data', () => socket.end('hello')),
+      onPlain: () => {},
+      onFailure: () => {},
+    };
+    await using server = createServer({ pauseOnConnect: true }, (socket) =>
+      acceptor.accept(socket, listener),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { address: host, port } = server.address() as AddressInfo;
+    const { certificate: cert, key } = issue('client', { days: 1 });
+    const sessions: Buffer[] = [];
+    const visit = (): Promise<string> =>
+      new Promise((resolve) => {
+        const socket = connect({ host, port, ca, cert, key, session: sessions.at(-1) });
+        socket.on('session', (session) => sessions.push(session)).write('hello');
+        socket.on('data', () => resolve(socket.isSessionReused() ? 'resumed' : 'new'));
+        socket.on('error', () => undefined).on('close', () => resolve('refused'));
+      });
+    expect([await visit(), await visit()]).to.deep.equal(['new', 'resumed']);
+    using timers = mock.timers;
+    timers.enable({ apis: ['Date'], now: Date.now() + 2 * 86_400_000 });
+    expect(await visit()).to.equal('refused');
   });
 
   it('accepts a socket while an earlier one with the same addresses closes', async () => {

@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createServer, type Server } from 'node:tls';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { compactInput } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
 import { HandshakePace } from './handshake-pace.ts';
@@ -16,7 +16,7 @@ export interface Certificates {
   /** The certificate of this node, and those of its issuers up to a known one. */
   readonly certificate: string;
   readonly key: string;
-  /** Issuers of the certificates of clients. */
+  /** Issuers of the certificates of clients. Undefined: none of their certificates is valid. */
   readonly authorities: string | undefined;
   readonly clients: 'None' | 'Optional' | 'Required';
   /** Whether clients can also connect without TLS. Default: false. */
@@ -139,7 +139,8 @@ export class TlsAcceptor {
     const server = createServer({
       cert: certificate,
       key,
-      ...(authorities === undefined ? {} : { ca: authorities }),
+      // Without this option, Node.js would trust the public authorities.
+      ca: authorities ?? [],
       // A second handshake of TLS 1.2 would not wait for its turn, as the first one does.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
       requestCert: clients !== 'None',
@@ -150,12 +151,7 @@ export class TlsAcceptor {
       this.#relayed?.endHandshake(socket);
       const name = nameOf(socket);
       const pending = this.#pending.get(name);
-      // Node.js accepts an invalid certificate if none is required.
-      const isInvalid =
-        clients === 'Optional' &&
-        !socket.authorized &&
-        socket.getPeerX509Certificate() !== undefined;
-      if (pending === undefined || isInvalid) {
+      if (pending === undefined || (clients !== 'None' && hasInvalidCertificate(socket))) {
         socket.destroy();
         return;
       }
@@ -166,6 +162,13 @@ export class TlsAcceptor {
     server.on('tlsClientError', (_, socket) => socket.destroy());
     return server;
   }
+}
+
+/** Node.js accepts an invalid certificate if none is required, and an expired one in a resumed session. */
+function hasInvalidCertificate(socket: TLSSocket): boolean {
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return false;
+  return !socket.authorized || certificate.validToDate.getTime() <= Date.now();
 }
 
 /** Node.js doesn't connect both sockets of a TLS connection, but they have the same addresses. */

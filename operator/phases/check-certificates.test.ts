@@ -61,6 +61,20 @@ describe('TLS certificates of a cluster', () => {
     expect(mounted()).to.equal('demo-tls');
   });
 
+  it('need a valid ca.crt if clients have certificates', async () => {
+    putSecret(authority.issue('demo'));
+    world.edit(resourceTypes.Secret, 'demo-tls', (one) => ({
+      ...one,
+      data: { ...one.data, 'ca.crt': btoa('junk') },
+    }));
+    world.create({ tls });
+    await world.settle();
+    expect(world.reasonOf('ConfigurationValid')).to.equal('Valid');
+    world.editSpec({ tls: { ...tls, clientCertificates: 'Required' } });
+    await world.settle();
+    expect(problem()).to.match(/^Secret demo-tls has no valid ca.crt: expected certificates/);
+  });
+
   it('stay as they are if the spec names another Secret that does not exist', async () => {
     putSecret(authority.issue('demo'));
     world.create({ tls });
@@ -132,7 +146,7 @@ describe('TLS certificates of a cluster', () => {
       putSecret(authority.issue('demo'));
       world.edit(Secret, 'demo-tls', (one) => ({
         ...one,
-        data: { ...one.data, 'ca.crt': 'eA==' },
+        data: { ...one.data, 'ca.crt': btoa(authority.certificate) },
       }));
       const { data } = world.get(Secret, 'demo-tls');
       const old = world.api.objects.create(Secret, 'default', { metadata: { name: 'old' }, data });

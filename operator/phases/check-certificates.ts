@@ -1,6 +1,11 @@
 /** Checks the Secret with the certificate of the nodes. The operator may have created it or not. */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import {
+  findAuthoritiesProblem,
+  findKeyPairProblem,
+  findValidityProblem,
+} from '@r-db/kubernetes/tls-secret.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import type { CertificateLifetime, Context } from '../reconcile-context.ts';
@@ -40,18 +45,16 @@ function checkSecret(
   const needed = ['tls.crt', 'tls.key', ...(tls?.clientCertificates === 'None' ? [] : ['ca.crt'])];
   const missing = needed.find((key) => (secret.data?.[key] ?? '') === '');
   if (missing !== undefined) return `has no key ${missing}, which TLS needs`;
-  const read = (key: string): Buffer => Buffer.from(secret.data?.[key] ?? '', 'base64');
-  try {
-    const certificate = new X509Certificate(read('tls.crt'));
-    if (!certificate.checkPrivateKey(createPrivateKey(read('tls.key')))) {
-      return 'has a tls.key that does not belong to tls.crt';
-    }
-    const beganMs = certificate.validFromDate.getTime();
-    const expiresMs = certificate.validToDate.getTime();
-    return expiresMs > nowMs
-      ? { beganMs, expiresMs }
-      : `has a certificate that has expired at ${new Date(expiresMs).toISOString()}: renew it`;
-  } catch (error) {
-    return `has no valid certificate: ${(error as Error).message}`;
-  }
+  const read = (key: string) =>
+    Buffer.from(secret.data?.[key] ?? '', 'base64')
+      .toString()
+      .trim();
+  const pair = { certificate: read('tls.crt'), key: read('tls.key') };
+  const problem =
+    findKeyPairProblem(pair) ??
+    findValidityProblem(pair, nowMs) ??
+    (needed.includes('ca.crt') ? findAuthoritiesProblem(read('ca.crt')) : undefined);
+  if (problem !== undefined) return problem;
+  const { validFromDate, validToDate } = new X509Certificate(pair.certificate);
+  return { beganMs: validFromDate.getTime(), expiresMs: validToDate.getTime() };
 }

@@ -80,7 +80,7 @@ function signed({ issuer, subject, days, publicKey, extension }: Content, key: K
   return `-----BEGIN CERTIFICATE-----\n${text.replace(/.{64}/g, '$&\n')}\n-----END CERTIFICATE-----\n`;
 }
 
-export function makeAuthority(name = 'test authority'): Authority {
+export function makeAuthority(name = 'test authority', { days = 30 } = {}): Authority {
   const makeKeys = () => generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const exported = (key: KeyObject) => key.export({ type: 'pkcs8', format: 'pem' }).toString();
   const own = makeKeys();
@@ -88,7 +88,7 @@ export function makeAuthority(name = 'test authority'): Authority {
   const authority = der(tags.list, object(objects.basicConstraints), yes, constraints);
   return {
     certificate: signed(
-      { issuer: name, subject: name, days: 30, publicKey: own.publicKey, extension: authority },
+      { issuer: name, subject: name, days, publicKey: own.publicKey, extension: authority },
       own.privateKey,
     ),
     key: exported(own.privateKey),
