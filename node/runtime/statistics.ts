@@ -43,6 +43,8 @@ export const counterNames = [
   'droppedMessages',
   /** 1: publishers must wait for other nodes. */
   'slowNodes',
+  /** Memory of the subscriptions of this thread's clients. */
+  'subscriptionBytes',
   'loopDelayMeanSeconds',
   'loopDelayP99Seconds',
   'loopDelayMaxSeconds',

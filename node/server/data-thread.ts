@@ -111,7 +111,7 @@ class DataThread {
     const pubsub = new PubSub({
       ...{ engine, batches, time, statistics, thread, ports: start.mesh },
       queuedBytesMax: publicationBytes,
-      subscriptionBytesMax: subscriptionBytes / threads,
+      subscriptionBytesMax: subscriptionBytes,
     });
     const ask: Services['ask'] = (question) => this.#questions.askThreads(question);
     const keyBytesMax = (): number => pubsub.freeBytes;

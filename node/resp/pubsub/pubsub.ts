@@ -5,6 +5,7 @@
  * nodes. The replication home has the connections to the nodes, so the other threads send through it. All these ways
  * keep the order, so the messages of one publisher arrive in order.
  */
+import { limits, mebibyte } from '../../config/limits.ts';
 import type { KeyChanges } from '../../engine/kept-events.ts';
 import type { Publication, PublishingEngine } from '../../engine/kept-messages.ts';
 import type { Batches, Outcome } from '../../replication/batches.ts';
@@ -39,7 +40,7 @@ export interface PubSubOptions {
   readonly ports: MeshPorts;
   /** Bytes of messages that wait for delivery, in all threads of the node. */
   readonly queuedBytesMax: number;
-  /** Bytes for the subscriptions of this thread. */
+  /** Bytes for the subscriptions of all threads. They share them, because one thread has all clients of the port `any`. */
   readonly subscriptionBytesMax: number;
 }
 
@@ -100,7 +101,6 @@ export class PubSub {
   readonly #options: PubSubOptions;
   readonly #local: LocalSubscribers;
   readonly #mesh: ThreadMesh;
-  #subscriptionBytes = 0;
 
   constructor(options: PubSubOptions) {
     const { engine, time, ports } = options;
@@ -131,9 +131,20 @@ export class PubSub {
     return this.hasFullQueues || this.#options.statistics.sum('slowNodes') > 0;
   }
 
-  /** Memory for subscriptions that isn't used. */
+  /** This thread's part of the memory for subscriptions that isn't used. */
   get freeBytes(): number {
-    return this.#options.subscriptionBytesMax - this.#subscriptionBytes;
+    return this.#freeBytesOfNode / this.#options.ports.length;
+  }
+
+  /** Threads that subscribe at the same moment can exceed the bound, by one slice each. */
+  get #freeBytesOfNode(): number {
+    const { subscriptionBytesMax, statistics } = this.#options;
+    return Math.max(0, subscriptionBytesMax - statistics.sum('subscriptionBytes'));
+  }
+
+  #hasRoomFor(bytes: number): boolean {
+    const ownBytes = bytes + (this.#row?.get('subscriptionBytes') ?? 0);
+    return bytes <= this.#freeBytesOfNode && ownBytes <= limits.subscriptionMebibytesMax * mebibyte;
   }
 
   get #waitingBytes(): number {
@@ -299,11 +310,11 @@ export class PubSub {
     const has = client.subscriptions?.names[kind];
     const added = [...new Set(names)].filter((name) => has?.has(name) !== true);
     const bytes = added.reduce((sum, name) => sum + this.#costOf(kind, name), 0);
-    if (this.#subscriptionBytes + bytes > this.#options.subscriptionBytesMax) return noMemory;
+    if (!this.#hasRoomFor(bytes)) return noMemory;
     const isNew = (name: string): boolean => this.interest.countClients(kind, name) === 0;
     const patterns = kind === 'pattern' ? added.filter(isNew).length + this.interest.size(kind) : 0;
     if (patterns > serverLimits.patternsMax) return tooManyPatterns;
-    this.#subscriptionBytes += bytes;
+    this.#row?.add('subscriptionBytes', bytes);
     await this.#announce(added.map((name) => ({ kind, name, by: 1 })));
     client.subscriptions ??= new ClientSubscriptions();
     for (const name of added) {
@@ -352,7 +363,7 @@ export class PubSub {
     return names.flatMap((name) => {
       if (own?.delete(name) !== true) return [];
       this.#local.delete(kind, name, subscriber);
-      this.#subscriptionBytes -= this.#costOf(kind, name);
+      this.#row?.add('subscriptionBytes', -this.#costOf(kind, name));
       return [{ kind, name, by: -1 }];
     });
   }
@@ -372,6 +383,8 @@ export class PubSub {
 
   /** Every thread remembers the name. */
   #costOf(kind: SubscriptionKind, name: string): number {
+    // This one needs no login, so it must not take the memory of users. It counts as a part of its connection.
+    if (kind === 'channel' && name === sentinelChannel) return 0;
     const nameBytes = name.length * (kind === 'pattern' ? patternBytesOfCharacter : 1);
     return subscriptionBytes + (interestBytes + nameBytes) * this.#options.ports.length;
   }
