@@ -113,10 +113,10 @@ export const podPortReceivedBytesMax = 2 * podPortHeaderBytesMax;
  */
 export const metricsKeptMs = 1_000;
 
-/** A certificate may begin so much later than now, because the clock of its issuer can be ahead. */
+/** Longest time by which a certificate can begin in the future, because the clock of its issuer can be ahead. */
 export const certificateEarlyMsMax = 10_000;
 
-/** Length of `tls.crt` and `ca.crt`. Nodes read no longer file. All public authorities need less than half of it. */
+/** Length of `tls.crt` and `ca.crt`. Nodes ignore longer files (`configurationFileBytesMax`), so the operator must report them. */
 export const certificateFileBytesMax = 512 * 1024;
 
 if (watchSilenceMsMax < 2 * 60_000) throw new Error('a watch must outlast two bookmarks');

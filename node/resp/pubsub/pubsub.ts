@@ -40,7 +40,7 @@ export interface PubSubOptions {
   readonly ports: MeshPorts;
   /** Bytes of messages that wait for delivery, in all threads of the node. */
   readonly queuedBytesMax: number;
-  /** Bytes for the subscriptions of all threads. They share them, because one thread has all clients of the port `any`. */
+  /** All threads share these bytes for subscriptions, because one thread has all clients of the port `any`. */
   readonly subscriptionBytesMax: number;
 }
 
@@ -383,7 +383,7 @@ export class PubSub {
 
   /** Every thread remembers the name. */
   #costOf(kind: SubscriptionKind, name: string): number {
-    // This one needs no login, so it must not take the memory of users. It counts as a part of its connection.
+    // This channel needs no login, so it must not take the memory of users. The number of connections bounds its cost.
     if (kind === 'channel' && name === sentinelChannel) return 0;
     const nameBytes = name.length * (kind === 'pattern' ? patternBytesOfCharacter : 1);
     return subscriptionBytes + (interestBytes + nameBytes) * this.#options.ports.length;
