@@ -1,10 +1,11 @@
 /**
  * Compression of stored values, in slices between which clients are served. One thread works at a time.
  *
- *   REST -> SAMPLE -> LEARN -> JUDGE -> WALK -> REST
- *     '--------- enough new data ---------^
+ *   REST -> SAMPLE -> LEARN -> RESAMPLE -> JUDGE -> WALK -> REST
+ *     '--------------- enough new data ---------------^
  *
- * - SAMPLE, LEARN and JUDGE make a dictionary, and compare it with the current one.
+ * - SAMPLE and LEARN make a dictionary.
+ * - RESAMPLE and JUDGE compare it with the current one. With its own sample, it would always seem better.
  * - WALK visits all cells and compresses their values. New values are stored as they are written, so writes
  *   cost the same as without compression. When there are enough of them, the next walk begins.
  *
@@ -32,7 +33,7 @@ import {
 } from './learn';
 import { isWalkAwaited, noteWalkBegin, noteWalkEnd } from './pace-loads';
 import { packTable } from './pack-records';
-import { sampleSlice } from './sample-values';
+import { beginSample, sampleSlice } from './sample-values';
 import {
   Compression,
   compression,
@@ -46,8 +47,9 @@ import {
 const REST: u32 = 0;
 const SAMPLE: u32 = 1;
 const LEARN: u32 = 2;
-const JUDGE: u32 = 3;
-const WALK: u32 = 4;
+const RESAMPLE: u32 = 3;
+const JUDGE: u32 = 4;
+const WALK: u32 = 5;
 
 /** Bytes of records from which on a dictionary is worth its memory. */
 const LEARN_BYTES_MIN: f64 = 2097152;
@@ -60,12 +62,15 @@ const WALK_BYTES_MIN: f64 = 262144;
 const WALK_PARTS_SHORT: f64 = 256;
 const WALK_BYTES_MIN_SHORT: f64 = 65536;
 /** A dictionary is learned again when the data has this many times its size. */
-const LEARN_GROWTH: f64 = 8;
+const LEARN_GROWTH: f64 = 1.25;
 /** It is also learned again when new values of at least this length have codes that are longer by this factor. */
 const WORSE_BYTES_MIN: f64 = 524288;
 const WORSE_FACTOR: f64 = 1.25;
 /** Calls after which learning is tried again, even if the data hasn't grown. Each thread makes ten a second. */
 const LEARN_PAUSE: u32 = 6000;
+/** A new dictionary must save this part, because all values are written again. A waiting load needs smaller gains, too. */
+const GAIN_PARTS: u32 = 8;
+const GAIN_PARTS_AWAITED: u32 = 64;
 /** Groups that a slice visits. */
 const GROUPS_MAX: u32 = 256;
 /** Attempts to lock a shard that is being written, before the walk skips it. */
@@ -90,13 +95,15 @@ function runSlice(thread: Thread, state: Compression): void {
   } else if (state.phase == REST) {
     chooseWork(thread, state);
   } else if (state.phase == SAMPLE) {
-    if (!sampleSlice(thread, state)) return;
-    const isShort = state.sampleEnd - state.workshop < SAMPLE_BYTES_MIN;
-    if (isShort && !COMPRESS_EAGERLY) return giveUpLearning(thread, state);
+    if (!collectSample(thread, state)) return;
     beginLearning(state);
     state.phase = LEARN;
   } else if (state.phase == LEARN) {
     if (!learnSlice(state)) return;
+    beginSample(state);
+    state.phase = RESAMPLE;
+  } else if (state.phase == RESAMPLE) {
+    if (!collectSample(thread, state)) return;
     beginJudging(state);
     state.phase = JUDGE;
   } else if (state.phase == JUDGE) {
@@ -104,6 +111,14 @@ function runSlice(thread: Thread, state: Compression): void {
   } else {
     walkCells(thread, state);
   }
+}
+
+/** Does one slice. Returns true when the sample is complete and long enough. */
+function collectSample(thread: Thread, state: Compression): bool {
+  if (!sampleSlice(thread, state)) return false;
+  if (state.sampleEnd - state.workshop >= SAMPLE_BYTES_MIN || COMPRESS_EAGERLY) return true;
+  giveUpLearning(thread, state);
+  return false;
 }
 
 /** No value gets the current dictionary any more. When no value uses it, it is freed. */
@@ -133,15 +148,19 @@ function chooseWork(thread: Thread, state: Compression): void {
   const bytes = recordBytes();
   const isAlone = freeOldDictionaries(thread, state);
   if (state.pause > 0) state.pause--;
-  const isDue = bytes >= LEARN_BYTES_MIN && (bytes >= state.learnBytes || state.pause == 0 || isWorse(state));
-  if (isAlone && (isDue || COMPRESS_EAGERLY)) {
-    state.learnBytes = bytes * LEARN_GROWTH;
-    state.pause = LEARN_PAUSE;
-    if (!openWorkshop(thread, state)) return;
-    state.visits = 0;
-    state.phase = SAMPLE;
-    return;
-  }
+  // A load brings one shard after the other, so each of its parts can contain new kinds of values.
+  const isDue =
+    bytes >= LEARN_BYTES_MIN && (isWalkAwaited() || bytes >= state.learnBytes || state.pause == 0 || isWorse(state));
+  if (!isAlone || !(isDue || COMPRESS_EAGERLY)) return walkIfDue(state);
+  state.learnBytes = bytes * LEARN_GROWTH;
+  state.pause = LEARN_PAUSE;
+  if (!openWorkshop(thread, state)) return walkIfDue(state);
+  beginSample(state);
+  state.phase = SAMPLE;
+}
+
+function walkIfDue(state: Compression): void {
+  const bytes = recordBytes();
   state.walkedBytes = min(state.walkedBytes, bytes);
   const isShort = header().usedUnits > header().budgetUnits - (header().budgetUnits >> 3);
   const part = state.walkedBytes / (isShort ? WALK_PARTS_SHORT : WALK_PARTS);
@@ -161,16 +180,18 @@ function isWorse(state: Compression): bool {
 function giveUpLearning(thread: Thread, state: Compression): void {
   closeWorkshop(thread, state);
   state.phase = REST;
+  walkIfDue(state);
 }
 
-/** Uses the new dictionary if it saves at least an eighth, and clearly more than the current one. */
+/** Uses the new dictionary if it saves clearly more than the current one, or than none. */
 function adoptDictionary(thread: Thread, state: Compression): void {
   const best = state.current == 0 ? state.rawBytes : state.currentBytes;
   let number: u32 = 0;
   while (number < DICTIONARIES && dictionaryAt(number) != 0) number++;
   // The data has changed since the last time. So remember what the used dictionary achieves now.
   state.learnedRatio = <f64>best / <f64>max<u32>(state.rawBytes, 1);
-  const isBetter = state.codedBytes <= best - (best >> 3) || COMPRESS_EAGERLY;
+  const gainMin = best / (isWalkAwaited() ? GAIN_PARTS_AWAITED : GAIN_PARTS);
+  const isBetter = state.codedBytes <= best - gainMin || COMPRESS_EAGERLY;
   if (!isBetter || number == DICTIONARIES) return giveUpLearning(thread, state);
   setDictionary(number, state.learned);
   state.number = number;

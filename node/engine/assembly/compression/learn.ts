@@ -54,7 +54,6 @@ export function openWorkshop(thread: Thread, state: Compression): bool {
   state.learned = allocate(thread, DICTIONARY_BYTES, KIND_BUFFERS, false);
   state.next = allocate(thread, DICTIONARY_BYTES, KIND_BUFFERS, false);
   thread.copies = 0;
-  state.sampleEnd = state.workshop;
   if (state.workshop != 0 && state.learned != 0 && state.next != 0) return true;
   closeWorkshop(thread, state);
   return false;

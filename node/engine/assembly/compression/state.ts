@@ -30,7 +30,7 @@ export class Compression {
   /** Length of the values that the last walks have encoded, and of their codes. */
   seenBytes: f64;
   seenCoded: f64;
-  /** Length of codes for each byte of the sample from which the dictionary was learned. */
+  /** Length of codes for each byte of the sample with which the dictionary was judged. */
   learnedRatio: f64;
   /** What the walk has skipped: busy shards, and tables for whose copies there was no memory. */
   skipped: u32;
@@ -56,6 +56,8 @@ export class Compression {
   /** Tables that the sample has visited, and the state of the generator that chooses them. */
   visits: u32;
   random: u32;
+  /** Where the last visit was among all records, as a part of 2^32. */
+  spot: u32;
   /** Bytes of the sample before and after compression. */
   rawBytes: u32;
   codedBytes: u32;
