@@ -64,6 +64,10 @@ export class Sessions {
   readonly #pending = new Map<string, Map<number, 'begun' | 'gathered' | 'out'>>();
   /** The start times of the early sessions, by their keys. Undefined: they must be searched in the table. */
   #early: Map<string, number> | undefined;
+  /** When `#early` was last searched for sessions that have begun. */
+  #earlySearchedMs = 0;
+  /** Whether a session could end at this time. Otherwise each write of a batch would search the table. */
+  #room: { readonly wallMs: number; readonly exists: boolean } | undefined;
   #gathered: SessionRecord[] = [];
   readonly #deferred: DeferredAnswers;
   #out: Section | undefined;
@@ -158,7 +162,8 @@ export class Sessions {
     if (!isFull && early.has(key)) return true;
     // Only a write makes room. So a full table admits one early session if it can forget all others.
     const countMax = isFull ? 1 : this.#bounds.sessionsMax / 2;
-    if (early.size >= countMax) {
+    if (early.size >= countMax && this.#earlySearchedMs !== wallMs) {
+      this.#earlySearchedMs = wallMs;
       for (const [other, startMs] of early) if (startMs <= wallMs) early.delete(other);
     }
     if (early.size >= countMax) return false;
@@ -321,6 +326,7 @@ export class Sessions {
   clear(): void {
     this.#table.clear();
     this.#pending.clear();
+    this.#room = undefined;
     this.#deferred.clear();
     this.#early = undefined;
     this.#gathered = [];
@@ -337,9 +343,11 @@ export class Sessions {
     // A session that claims to begin later would, once forgotten, end all sessions that begin
     // before that time.
     if (startMs > wallMs + this.#bounds.sessionAheadMaxMs) return false;
-    return (
-      this.#table.size < this.#bounds.sessionsMax || this.#leastRecentSession(wallMs) !== undefined
-    );
+    if (this.#table.size < this.#bounds.sessionsMax) return true;
+    if (this.#room?.wallMs !== wallMs) {
+      this.#room = { wallMs, exists: this.#listIdleSessions(wallMs).next().done !== true };
+    }
+    return this.#room.exists;
   }
 
   /** Returns the gathered answers, and the sessions that must end to make room for them. */
@@ -348,7 +356,7 @@ export class Sessions {
     const deferred = this.#deferred.listRecords();
     // Their sessions must not end in the entry that stores them.
     for (const { key, number } of deferred) this.#setPending(key, number, 'gathered');
-    const records = [...deferred, ...this.#gathered].map((record) => this.#boundResults(record));
+    const records = this.#boundResults([...deferred, ...this.#gathered]);
     this.#gathered = [];
     const fresh = new Set<string>();
     let bytes = this.#bytes;
@@ -362,10 +370,11 @@ export class Sessions {
     const ended: string[] = [];
     let size = this.#table.size + fresh.size;
     const bytesMax = this.#bytesMax;
+    const idle = this.#listIdleSessions(wallMs);
     while (size > this.#bounds.sessionsMax || bytes > bytesMax) {
       // The next entry ends more sessions.
       if (ended.length >= limits.sessionsEndedAtOnce) break;
-      const oldest = this.#leastRecentSession(wallMs, ended);
+      const oldest = idle.next().value;
       if (oldest === undefined) break;
       ended.push(oldest);
       size--;
@@ -377,27 +386,23 @@ export class Sessions {
   }
 
   /** If a session has too many answers, the quarter with the lowest numbers is forgotten. */
-  #boundResults(record: SessionRecord): SessionRecord {
-    const results = this.#table.get(record.key)?.results;
-    if (results === undefined || results.size < this.#bounds.sessionResultsMax) return record;
-    const numbers = [...results.keys()].sort((a, b) => a - b);
-    const below = numbers[Math.ceil(numbers.length / 4)] ?? record.number;
-    return {
-      ...record,
-      answeredBelow: Math.max(record.answeredBelow, Math.min(below, record.number)),
-    };
+  #boundResults(records: readonly SessionRecord[]): SessionRecord[] {
+    const sorted = new Map<string, Float64Array>();
+    return records.map((record) => {
+      const results = this.#table.get(record.key)?.results;
+      if (results === undefined || results.size < this.#bounds.sessionResultsMax) return record;
+      const numbers = sorted.get(record.key) ?? new Float64Array(results.keys()).sort();
+      sorted.set(record.key, numbers);
+      const below = Math.min(numbers[Math.ceil(numbers.length / 4)] ?? Infinity, record.number);
+      return below > record.answeredBelow ? { ...record, answeredBelow: below } : record;
+    });
   }
 
-  /**
-   * The session that wrote least recently. It excludes sessions with pending writes, and those with
-   * a start in the future.
-   */
-  #leastRecentSession(wallMs: number, but: readonly string[] = []): string | undefined {
+  /** Sessions without pending writes and without a start in the future. The least recent one comes first. */
+  *#listIdleSessions(wallMs: number): Generator<string, undefined> {
     for (const [key, { session }] of this.#table) {
-      if (this.#pending.has(key) || but.includes(key) || startMsOf(session) > wallMs) continue;
-      return key;
+      if (!this.#pending.has(key) && startMsOf(session) <= wallMs) yield key;
     }
-    return undefined;
   }
 
   #applySection({ endedBeforeMs, ended, records }: Section): void {
@@ -409,10 +414,15 @@ export class Sessions {
       this.#bytes -= sizeOf(state);
       this.#table.delete(key);
     }
-    for (const record of records) this.#storeRecord(record);
+    this.#room = undefined;
+    // Sessions move in the order of their last records. Moving one key repeatedly is slow in a large map.
+    const bySession = Map.groupBy(records.toReversed(), ({ key }) => key);
+    for (const own of [...bySession.values()].reverse()) this.#storeRecords(own.reverse());
   }
 
-  #storeRecord({ key, session, number, answeredBelow, result }: SessionRecord): void {
+  /** Stores all records that one session has in an entry. */
+  #storeRecords(records: readonly SessionRecord[]): void {
+    const { key, session } = records[0] as SessionRecord;
     const known = this.#table.get(key);
     // The ID can be a view that would keep its whole request alive.
     const state: SessionState = known ?? {
@@ -424,30 +434,33 @@ export class Sessions {
     // The session wrote last, so it moves to the end.
     this.#table.delete(key);
     this.#table.set(key, state);
-    const { results } = state;
-    // After a snapshot, entries can come again that its table already includes. Answers that were
-    // forgotten since stay forgotten.
-    if (!results.has(number) && number >= state.answeredBelow) {
+    const { results, answeredBelow: before } = state;
+    for (const { number, answeredBelow, result } of records) {
+      state.answeredBelow = Math.max(state.answeredBelow, answeredBelow);
+      // After a snapshot, entries can come again that its table already includes. Answers that were
+      // forgotten since stay forgotten.
+      if (results.has(number) || number < state.answeredBelow) continue;
       this.#bytes += resultBytes + (result?.length ?? 0);
       results.set(number, result);
     }
-    if (answeredBelow <= state.answeredBelow) return;
-    state.answeredBelow = answeredBelow;
+    if (state.answeredBelow === before) return;
     for (const [one, kept] of results) {
-      // Numbers are nearly in order. An answer behind a higher number is removed a little later.
-      if (one >= answeredBelow) break;
+      // A client can send its numbers in any order.
+      if (one >= state.answeredBelow) continue;
       this.#bytes -= resultBytes + (kept?.length ?? 0);
       results.delete(one);
     }
   }
 
   #setPending(key: string, number: number, state: 'begun' | 'gathered' | 'out'): void {
+    if (this.#room !== undefined && this.#table.has(key)) this.#room = undefined;
     const numbers = this.#pending.get(key);
     if (numbers === undefined) this.#pending.set(key, new Map([[number, state]]));
     else numbers.set(number, state);
   }
 
   #clearPending(key: string, number: number): void {
+    if (this.#room !== undefined && this.#table.has(key)) this.#room = undefined;
     const numbers = this.#pending.get(key);
     if (numbers?.delete(number) === true && numbers.size === 0) this.#pending.delete(key);
   }
