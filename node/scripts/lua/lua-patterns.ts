@@ -13,6 +13,22 @@ const classes: Readonly<Record<string, RegExp>> = {
   ...{ x: /[A-Fa-f\d]/, p: /[!-/:-@[-`{-~]/, c: /[^ -~\x80-\xff]/, z: /\0/ },
 };
 
+/** The following expressions look at few characters, because they count no steps. */
+const leadingWildcard = /^[()]{0,8}\.[*+-]/;
+/** A plain or escaped character that isn't optional. A capture can end before it. */
+const requiredCharacter = /\)?(?:([^()%.[$])|%([^A-Za-z\d]))(?![*?-])/y;
+
+function hasBackReference(pattern: string): boolean {
+  spendSteps(pattern.length >> 6);
+  // The arguments of `%b` aren't escaped, so only patterns without it can skip `%%`.
+  const skipped = pattern.includes('%b') ? 1 : 2;
+  for (let p = pattern.indexOf('%'); p >= 0; p = pattern.indexOf('%', p + skipped)) {
+    spendSteps(1);
+    if (isInClass(pattern[p + 1] ?? '', 'd')) return true;
+  }
+  return false;
+}
+
 function isInClass(character: string, letter: string): boolean {
   const lower = letter.toLowerCase();
   const found = classes[lower];
@@ -26,10 +42,16 @@ export class PatternMatcher {
   #starts: number[] = [];
   #lengths: number[] = [];
   #nesting = 0;
+  /**
+   * Whether a failure at one place implies failures at all later places. A leading `.*` has already
+   * tried the rest of the pattern there. Only a back-reference depends on where the match began.
+   */
+  readonly isFailureFinal: boolean;
 
   constructor(text: string, pattern: string) {
     this.#text = text;
     this.#pattern = pattern;
+    this.isFailureFinal = leadingWildcard.test(pattern) && !hasBackReference(pattern);
   }
 
   /** Matches the pattern, from `patternStart` on, at one place. Returns the end of the match, or -1. */
@@ -159,12 +181,14 @@ export class PatternMatcher {
     const length = this.#lengths[index];
     const start = this.#starts[index] ?? 0;
     if (length === undefined || length === open) throwError('invalid capture index');
+    if (length === position) return -1;
     const captured = this.#text.slice(start, start + length);
     spendSteps(captured.length >> 6);
     return this.#text.startsWith(captured, at) ? at + captured.length : -1;
   }
 
   #matchMany(at: number, p: number, end: number, least: number): number {
+    if (this.#pattern[p] === '.') return this.#matchLast(at + least, end + 1);
     let count = 0;
     while (this.#isItem(at + count, p, end)) {
       spendSteps(1);
@@ -175,6 +199,24 @@ export class PatternMatcher {
       if (matched >= 0) return matched;
     }
     return -1;
+  }
+
+  /** Matches the pattern after `.*` or `.+` at the last possible place, but not before `from`. */
+  #matchLast(from: number, p: number): number {
+    const text = this.#text;
+    if (from > text.length) return -1;
+    // This attempt is never skipped, because it finds errors in the pattern.
+    let matched = this.#match(text.length, p);
+    if (matched >= 0) return matched;
+    spendSteps(4);
+    requiredCharacter.lastIndex = p;
+    const found = requiredCharacter.exec(this.#pattern);
+    const required = (found?.[1] ?? found?.[2])?.charCodeAt(0);
+    for (let at = text.length - 1; at >= from && matched < 0; at--) {
+      if (required === undefined || text.charCodeAt(at) === required) matched = this.#match(at, p);
+      else if (at % 4 === 0) spendSteps(1);
+    }
+    return matched;
   }
 
   #matchFew(from: number, p: number, end: number): number {

@@ -87,7 +87,7 @@ function search(given: LuaArguments, isFind: boolean): LuaResult {
       const captures = matcher.captures(at, end, !isFind);
       return isFind ? [at + 1, end, ...captures] : captures;
     }
-    if (isAnchored) break;
+    if (isAnchored || matcher.isFailureFinal) break;
   }
   return undefined;
 }
@@ -112,6 +112,7 @@ function matchAll(given: LuaArguments): LuaFunction {
     for (; at <= text.length; at++) {
       const start = at;
       const end = matcher.matchAt(start, 0);
+      if (end < 0 && matcher.isFailureFinal) at = text.length;
       if (end < 0) continue;
       at = end === start ? end + 1 : end;
       return matcher.captures(start, end, true);
@@ -145,7 +146,7 @@ function replace(given: LuaArguments): LuaResult {
       spendBytes(part.length + at - copied);
       parts.push(text.slice(copied, at), part);
       copied = end;
-    }
+    } else if (matcher.isFailureFinal) break;
     if (end > at) at = end;
     else if (at < text.length) at++;
     else break;
