@@ -251,6 +251,22 @@ describe('compression', function () {
     expectNoLeak(harness);
   });
 
+  it('keeps memory for clients if compressed values are replaced by values that stay long', () => {
+    const harness = makeHarness({ budgetBytes: 12 << 20 });
+    harness.engine.setCompression(true);
+    fill(harness, 0, 20_000, jsonOf);
+    compressWhole(harness);
+    compactWhole(harness);
+    const set = (key: string, value: string) => run(harness, ['SET', key, value]);
+    for (let index = 0; set(`${index}`, 'x'.repeat(5_000)) === '+OK\r\n'; ) index++;
+    let replaced = 0;
+    while (set(`key:${replaced}`, jsonOf(replaced)) === '+OK\r\n') replaced++;
+    expect(replaced).to.be.within(1_000, 19_000);
+    expect(harness.engine.allocateBuffer(128 << 10)).not.to.equal(0);
+    expect(set('0', 'y'.repeat(5_000))).to.equal('+OK\r\n');
+    expect(set(`key:${replaced}`, 'short')).to.equal('+OK\r\n');
+  });
+
   it('returns any value unchanged, with any dictionary', async () => {
     const module = await poisonModule();
     const value = fc.oneof(

@@ -5,11 +5,11 @@
 import { INLINE_VALUE_BYTES_MAX } from '../generated/constants';
 import { leaveHead } from '../collections/purge';
 import { keepUses } from '../eviction/access-bits';
-import { mayTakeMemory } from '../gate';
+import { followersHaveReserve, mayTakeMemory } from '../gate';
 import { header, joinScratch, KIND_RECORDS, textScratch, Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
-import { mayPassBudget } from '../memory/runs';
+import { hasRoomForBookkeeping, mayPassBudget } from '../memory/runs';
 import { isInteger, parsedInteger, writeInteger } from '../resp/numbers';
 import {
   dropBlob,
@@ -22,6 +22,7 @@ import {
   integerOf,
   isExpired,
   makeBlob,
+  ownBytes,
   recordOfBlob,
   recordOfBytes,
   recordOfInteger,
@@ -29,6 +30,7 @@ import {
   recordWithExpiry,
   setVersion,
   valueBytes,
+  valueFieldOf,
   valueLength,
 } from '../twin/record';
 import { Cell, countArrival } from '../twin/cell';
@@ -124,11 +126,16 @@ export function putShorter(
   const before = recordIn(slot);
   // Compare the lengths first, so that a long value isn't copied in vain.
   if (bytes > valueLength(before, textScratch(thread)) || !mayPassBudget(bytes)) return false;
+  // Replacing a compressed value needs memory, which never returns if the new one can't be compressed.
+  // So it gets the same part of the reserve as bookkeeping, and leaves room for the input of clients.
+  const isPacked = formOf(before) == FORM_PACKED;
+  const mayGrow = isPacked && followersHaveReserve(shard) && hasRoomForBookkeeping(bytes);
+  // Refuse before allocating, because the next ordinary write would get the freed memory.
+  if (isPacked && !mayGrow && valueFieldOf(before) + bytes > before + ownBytes(before)) return false;
   const record = makeValue(thread, key, length, value, bytes, expiryMs, true);
   if (record == 0) return false;
-  // A compressed value counts as if it wasn't compressed. The new one will be compressed later.
-  const isShorter = footprint(record) <= footprint(before) || formOf(before) == FORM_PACKED;
-  if (isShorter) return storeRecord(thread, shard, cell, hash, slot, record, sequence, true);
+  const fits = mayGrow || footprint(record) <= footprint(before);
+  if (fits) return storeRecord(thread, shard, cell, hash, slot, record, sequence, true);
   freeRecord(thread, record);
   return false;
 }
