@@ -176,9 +176,10 @@ export class HeldInput {
     const hasManyParts = this.#growths >= serverLimits.heldExactGrowthsMax && wanted > needed;
     if (isAnnounced && hasManyParts && this.#growArena(wanted)) return true;
     if (this.#growArena(isAnnounced ? needed : wanted)) return true;
-    // These commands wait until keys are evicted. They can't be refused any more, so they wait on the heap.
-    const waits = this.#isWhole() && this.#allowance.engine.evictsKeys();
-    return waits && this.#growLocal(length);
+    // Only closing the connection could refuse whole commands. So they wait on the heap while the arena is full.
+    const waits = this.#isWhole() && (this.#memoryIsFull || this.#allowance.engine.evictsKeys());
+    // Bytes on the heap can only run through the input window.
+    return waits && length <= this.#allowance.engine.input.length && this.#growLocal(length);
   }
 
   #growLocal(capacity: number): boolean {
