@@ -93,9 +93,11 @@ describe('managed certificates', () => {
     for (const server of [
       { certificate: 'x', key: first.server.key },
       { certificate: first.server.certificate, key: other.server.key },
+      { ...first.server, certificate: `${first.server.certificate}-----BEGIN CERTIFICATE-----\nx` },
       other.server,
     ]) {
       const repaired = await renew({ ...first, server });
+      expect(repaired.server).not.to.deep.equal(server);
       expect(repaired.authority).to.deep.equal(first.authority);
       expect(isSignedBy(repaired.server.certificate, first.authority.certificate)).to.equal(true);
     }

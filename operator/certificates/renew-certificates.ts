@@ -4,8 +4,9 @@
  * A new authority never breaks clients at once. While the certificate of the nodes is valid, it
  * stays in use, and `trusted` contains both authorities. So clients have time to load the new one.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { findKeyPairProblem } from '@r-db/kubernetes/tls-secret.ts';
 import { limits } from '../limits.ts';
 import {
   type CertificateAndKey,
@@ -64,15 +65,10 @@ export async function renewCertificates(
   };
 }
 
-/** Returns undefined if the certificate or its key is invalid, or if they don't match. */
+/** Returns undefined if nodes would refuse the certificate or its key as damaged. */
 export function parseCertificate(pair: CertificateAndKey | undefined): X509Certificate | undefined {
-  if (pair === undefined) return undefined;
-  try {
-    const certificate = new X509Certificate(pair.certificate);
-    return certificate.checkPrivateKey(createPrivateKey(pair.key)) ? certificate : undefined;
-  } catch {
-    return undefined;
-  }
+  if (pair === undefined || findKeyPairProblem(pair) !== undefined) return undefined;
+  return new X509Certificate(pair.certificate);
 }
 
 async function renewAuthority(
