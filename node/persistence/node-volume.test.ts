@@ -23,6 +23,7 @@ interface Opened {
   readonly copies: ReadonlyMap<number, readonly CopyName[]>;
   readonly scheduler: ManualScheduler;
   readonly warnings: string[];
+  readonly diskWorks: boolean[];
   readonly failures: Error[];
   /** The reports to `onUnsynced`. */
   readonly unsynced: (number | undefined)[];
@@ -37,18 +38,20 @@ async function openVolume(
 ): Promise<Opened> {
   const scheduler = new ManualScheduler();
   const warnings: string[] = [];
+  const diskWorks: boolean[] = [];
   const failures: Error[] = [];
   const unsynced: (number | undefined)[] = [];
   const volume = new NodeVolume({
     ...{ folder: 'data', owner, disk, scheduler, syncsAlways },
     lock: async () => ({ [Symbol.dispose]: () => {} }),
     onWarning: (message) => warnings.push(message),
+    onDiskChange: (problem) => diskWorks.push(problem === undefined),
     onFailure: (error) => failures.push(error),
     onUnsynced: (sinceMs) => unsynced.push(sinceMs),
     sizes: { fileBytes: 20_000, compactBytesMin: 60_000 },
   });
   const copies = await volume.open(source);
-  return { source, volume, copies, scheduler, warnings, failures, unsynced };
+  return { source, volume, copies, scheduler, warnings, diskWorks, failures, unsynced };
 }
 
 function entryOf(sequence: number, text: string, inEpoch = 1): LogEntry {
@@ -293,7 +296,8 @@ describe('NodeVolume', () => {
     disk.fault = () => {};
     await scheduler.advance(limits.checkMs * (limits.goodChecksMin + 1));
     expect(isWritten).to.equal(true);
-    expect(warnings[1]).to.equal('data can be written again');
+    expect(opened.diskWorks).to.deep.equal([false, true]);
+    expect(warnings).to.have.length(1);
     expect(await loadTexts(await openVolume(disk), 0)).to.deep.equal(textsTo(2));
   });
 

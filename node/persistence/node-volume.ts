@@ -253,11 +253,11 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   #handleDiskChange(problem: string | undefined): void {
     const { folder, onWarning, onDiskChange } = this.#options;
     this.#isFailing = problem !== undefined;
-    onWarning(
-      problem === undefined
-        ? `${folder} can be written again`
-        : `${folder} can't be written, so this node leaves its shards to others until it can: ${problem}`,
-    );
+    if (this.#isFailing) {
+      onWarning(
+        `${folder} can't be written, so this node leaves its shards to others until it can: ${problem}`,
+      );
+    }
     onDiskChange?.(problem);
     this.#onFailing(this.#isFailing);
   }

@@ -24,7 +24,10 @@ export function makeVolume(
     // Most nodes have no volume and don't need SQLite.
     lock: async (path) => (await import('../persistence/volume-lock.ts')).lockFolder(path),
     onWarning: (message) => log.error({}, message),
-    onDiskChange: (problem) => row?.set('diskFailing', problem === undefined ? 0 : 1),
+    onDiskChange: (problem) => {
+      row?.set('diskFailing', problem === undefined ? 0 : 1);
+      if (problem === undefined) log.info({}, `${folder} can be written again`);
+    },
     onLoading: (copies) => {
       row?.set('copiesLoading', copies);
       if (copies > 0) log.info({ copies }, 'loading copies from the volume');
