@@ -286,6 +286,7 @@ spec:
                   description: >-
                     Data threads of each node. Default: resources.limits.cpu rounded up, else
                     resources.requests.cpu rounded up, else 1. It never depends on the cores of the machine.
+                    Only one of them serves the clients of the port any.
                   type: integer
                   format: int32
                   minimum: 1

@@ -60,7 +60,7 @@ export const soakLimits = {
   entriesMax: 3_000,
   /** Longest value in a hash or a stream. */
   entryBytesMax: 1_000,
-  /** Entries of a stream that one command reads. It returns at most 65,536 fields and values. */
+  /** Entries of a stream that one command reads. It returns at most 65,536 IDs, fields and values. */
   streamEntriesMax: 32_768,
   /** Jobs in a long queue. This is enough for many pages, and one command can read them all. */
   jobsMax: 5_000,

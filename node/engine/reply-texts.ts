@@ -44,7 +44,7 @@ export const limitErrors = {
   FULL_STREAM: `-ERR the stream is full: it may have about ${engineLimits.streamSegmentsMax} pages, which hold ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMax} entries with ${(engineLimits.streamSegmentsMax * engineLimits.streamSegmentBytesMax) / 2 ** 20} MiB together, or ${engineLimits.streamSegmentsMax * engineLimits.streamSegmentEntriesMin} entries with ${(engineLimits.streamSegmentsMax * engineLimits.streamEntryOffsetBytesMax) / 2 ** 30} GiB: trim it with MAXLEN or MINID, well below its current length\r\n`,
   LONG_STREAM_ENTRY: `-ERR an entry of a stream may have at most ${engineLimits.streamEntryBytesMax} bytes, and not more than a value: split it\r\n`,
   LONG_STREAM_GROUPS: `-ERR the groups of a stream may have at most ${engineLimits.collectionBytesMax} bytes with their consumers and pending entries, and not more than a value: use XACK, XGROUP DELCONSUMER or XGROUP DESTROY\r\n`,
-  LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} fields and values: use a smaller COUNT\r\n`,
+  LONG_STREAM_REPLY: `-ERR a reply may have at most ${engineLimits.streamReplyItemsMax} IDs, fields and values: use a smaller COUNT\r\n`,
   LONG_XREADGROUP: `-ERR the groups of the streams may have at most ${engineLimits.readGroupsBytesMax} bytes together: read fewer streams\r\n`,
   REPEATED_STREAM:
     '-ERR the reply is too long for a key that is repeated: name each stream once\r\n',
