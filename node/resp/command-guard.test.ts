@@ -403,7 +403,7 @@ describe('the guard of commands', () => {
         await client.expect(['AUTH', 'app', 'app-secret'], '+OK\r\n');
         client.command('SORT\x7fRO', 'other');
         expect(await client.line()).to.match(/^-ERR unknown command 'SORT/);
-        for (const frame of ['*2\rX$3\r\nGET\r\n$5\r\nother\r\n', '*x\r\n', 'GET "other"\r\n']) {
+        for (const frame of ['*2\rX$3\r\nGET\r\n$5\r\nother\r\n', '*x\r\n', 'GET "other\r\n']) {
           await using other = await RawClient.connect(port);
           await other.expect(['AUTH', 'app', 'app-secret'], '+OK\r\n');
           expect(await other.send(frame).rest()).to.equal(
@@ -423,6 +423,24 @@ describe('the guard of commands', () => {
       },
       { users },
     ));
+
+  it('checks inline commands with quotes, escapes, tabs and other bytes', async () => {
+    await using served = await serveAny(1, { users });
+    for (const port of [served.ports[0], served.nodes[0]?.port]) {
+      await using client = await RawClient.connect(port as number);
+      for (const [line, reply] of [
+        ['"GET" shared', noAuth],
+        ['AUTH \'app\' "app-secret"', '+OK\r\n'],
+        ['GET "other"', noKey],
+        ['GET shared" x"', noKey],
+        ['MGET {app}1\0other', noKey],
+        ['GET\t"\\x73hared"', '$-1\r\n'],
+        ['GET {app}ä\\', '$-1\r\n'],
+      ] as const) {
+        expect(await client.send(`${line}\r\n`).read(reply.length), line).to.equal(reply);
+      }
+    }
+  });
 
   it('gives strangers only little memory', async () => {
     for (const start of ['*3\r\n$3\r\nSET\r\n$1\r\na\r\n$100000\r\nx', 'x'.repeat(70_000)]) {

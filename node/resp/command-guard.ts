@@ -3,8 +3,7 @@
  * rights, or it listens to channels in RESP2. Also finds the keys that a client with a cache reads. The runner gets only commands that the client may run.
  * This is the only check, so it also covers transactions and commands that other nodes execute.
  *
- * The guard accepts fewer forms of frames than the engine. So there is no frame that both understand
- * differently.
+ * The guard and the engine must never understand a frame differently (`parser-agreement.test.ts`).
  */
 import { accessLimits } from '../access/limits.ts';
 import type { User } from '../access/user.ts';
@@ -15,6 +14,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import type { ScriptRunner } from '../scripts/script-runner.ts';
 import { CommandReader } from './any/command-reader.ts';
 import { encodeCommand } from './any/encode-command.ts';
+import { splitInline } from './any/inline-command.ts';
 import type { Client } from './client-state.ts';
 import type { CommandRunner, RunnerOptions } from './command-runner.ts';
 import { type Container, fits, word } from './commands/command.ts';
@@ -29,8 +29,6 @@ import { type ClientTracking, findWrittenKeys } from './tracking/client-tracking
 
 const star = 0x2a;
 const lineFeed = 0x0a;
-/** An inline command of plain words, whose meaning is beyond doubt. */
-const plainLine = /^[ !#-&(-[\]-~]*\r?\n$/;
 
 const sentinelChannelBytes = Buffer.from(sentinelChannel);
 /** Subcommands of CLIENT that only concern the own connection, with which clients begin. */
@@ -299,10 +297,10 @@ function readCommand(bytes: Uint8Array, start: number): number {
     return start;
   }
   const line = Buffer.from(bytes.subarray(start, end)).toString('latin1');
-  const words = line.split(/[ \r\n]+/).filter((one) => one !== '');
+  const words = splitInline(line);
   // An empty line has no effect, so it is checked like a command that everybody may run.
-  const command = encodeCommand(words.length === 0 ? ['QUIT'] : words);
-  const isRead = plainLine.test(line) && reader.read(command, 0, command.length);
+  const command = words && encodeCommand(words.length === 0 ? ['QUIT'] : words);
+  const isRead = command !== undefined && reader.read(command, 0, command.length);
   if (!isRead) reader.needed = 0;
   return isRead ? end : start;
 }

@@ -1,5 +1,6 @@
 /** The engine, the reader of the port `any` and `frameEnd` parse the same bytes. They must agree. */
 import { expect } from 'chai';
+import fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { engineLimits } from '../engine/limits.ts';
 import { frame, makeHarness, runBytes } from '../engine/testing/engine-harness.ts';
@@ -42,6 +43,30 @@ describe('the parsers of commands', () => {
       }
     });
   }
+
+  // Otherwise a user could run a command that the guard hasn't checked.
+  it('agree on the words of any inline command', () => {
+    const harness = makeHarness();
+    const byte = fc.integer({ min: 0, max: 255 }).filter((code) => code !== 0x0a);
+    const part = fc.constantFrom(...' \0\t\r"\'\\xnab4F', '\\x', '\\x22');
+    const text = fc.string({ unit: fc.oneof(part, part, byte.map(String.fromCharCode)) });
+    const word = fc
+      .tuple(fc.constantFrom('', '"', "'"), text)
+      .map(([quote, inner]) => quote + inner + quote);
+    const push = (command: Buffer): string | undefined => {
+      runBytes(harness, frame('DEL', 'k'));
+      if (runBytes(harness, command).stop === Stop.ProtocolError) return undefined;
+      return runBytes(harness, frame('LRANGE', 'k', '0', '-1')).text;
+    };
+    fc.assert(
+      fc.property(fc.array(word, { maxLength: 3 }), (words) => {
+        const line = Buffer.from(`RPUSH k ${words.join(' ')}\n`, 'latin1');
+        const command = readInline(line, 0, line.length);
+        expect(command && push(command)).to.equal(push(line));
+      }),
+      { numRuns: 20_000 },
+    );
+  }).timeout(30_000);
 
   it('agree on the longest line, and on escaped quotes', () => {
     const long = [0, 1].map((more) => 'GET a'.padEnd(engineLimits.lineBytesMax + more));

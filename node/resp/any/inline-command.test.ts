@@ -16,7 +16,7 @@ describe('inline commands on the port any', () => {
   ];
   for (const [line, words] of lines) {
     it(`splits ${JSON.stringify(line)}`, () => {
-      expect(splitInline(line)?.map((word) => word.toString('latin1'))).to.deep.equal(words);
+      expect(splitInline(line)).to.deep.equal(words);
     });
   }
 });

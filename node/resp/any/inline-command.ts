@@ -12,9 +12,9 @@ const plain = /[^\0\t\n\v\f\r "']*/y;
 const double = /"((?:\\.|[^"\\])*)"/sy;
 const single = /'((?:\\'|\\(?!')|[^'\\])*)'/y;
 
-/** Returns the words; undefined if the quotes are unbalanced. `line` has one character per byte. */
-export function splitInline(line: string): readonly Buffer[] | undefined {
-  const words: Buffer[] = [];
+/** Returns the words; undefined if the quotes are unbalanced. All texts have one character per byte. */
+export function splitInline(line: string): readonly string[] | undefined {
+  const words: string[] = [];
   let at = 0;
   for (;;) {
     while (at < line.length && spaces.includes(line[at] as string)) at++;
@@ -34,7 +34,7 @@ export function splitInline(line: string): readonly Buffer[] | undefined {
       }
       word += quote === '"' ? unescapeText(quoted) : quoted.replaceAll("\\'", "'");
     }
-    words.push(Buffer.from(word, 'latin1'));
+    words.push(word);
   }
 }
 
