@@ -325,3 +325,28 @@ describe('sessions', () => {
     );
   });
 });
+
+describe('the session tables of replicas', () => {
+  it('stay equal and run no write twice, with any ages of sessions and changes of the leader', () => {
+    const bounds = { ...limits, sessionsMax: 4, sessionResultsMax: 8, sessionBytesMax: 2_500 };
+    const request = fc.tuple(fc.nat(5), fc.integer({ min: 1, max: 20 }), fc.nat(2_000));
+    const entry = fc.tuple(fc.array(request, { maxLength: 3 }), fc.boolean());
+    const property = fc.property(fc.array(entry, { minLength: 20 }), (entries) => {
+      let [leader, follower] = [new Sessions(bounds), new Sessions(bounds)];
+      const executed = new Set<string>();
+      for (const [requests, changesLeader] of entries) {
+        for (const [name, number, bytes] of requests) {
+          const one = id(name, number, Math.max(1, number - 10), 1_000 * name);
+          if (leader.beginRequest(one, nowMs).kind !== 'new') continue;
+          expect(executed).not.to.include(`${name} ${number}`);
+          executed.add(`${name} ${number}`);
+          leader.recordAnswer(one, new Uint8Array(bytes));
+        }
+        follower.applyEntry(commit(leader));
+        expect(Buffer.compare(follower.encode(), leader.encode())).to.equal(0);
+        if (changesLeader) [leader, follower] = [follower, leader];
+      }
+    });
+    fc.assert(property, { numRuns: 500 });
+  });
+});

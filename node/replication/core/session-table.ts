@@ -230,11 +230,12 @@ export class Sessions {
 
   #sealRecords(engine: Uint8Array, wallMs: number): Uint8Array {
     const section = this.#sealGathered(wallMs);
-    const { records, endedBeforeMs } = section;
+    const { records, ended, endedBeforeMs } = section;
     this.#out = section;
     for (const { key, number } of records) this.#setPending(key, number, 'out');
-    // `endedBefore` rises with every session that ends, so this covers ended sessions too.
-    const isEmpty = records.length === 0 && this.#endedBeforeSentMs === endedBeforeMs;
+    // `endedBefore` doesn't rise if a session ends after a younger one.
+    const isEmpty =
+      records.length + ended.length === 0 && this.#endedBeforeSentMs === endedBeforeMs;
     return frame(engine, isEmpty ? undefined : section);
   }
 
@@ -443,13 +444,18 @@ export class Sessions {
       this.#bytes += resultBytes + (result?.length ?? 0);
       results.set(number, result);
     }
-    if (state.answeredBelow === before) return;
-    for (const [one, kept] of results) {
-      // A client can send its numbers in any order.
-      if (one >= state.answeredBelow) continue;
-      this.#bytes -= resultBytes + (kept?.length ?? 0);
-      results.delete(one);
+    // A client can send its numbers in any order, and with any gaps. So search the shorter list.
+    const below = state.answeredBelow;
+    if (below - before <= results.size) {
+      for (let number = before; number < below; number++) this.#forgetAnswer(state, number);
+    } else {
+      for (const number of results.keys()) if (number < below) this.#forgetAnswer(state, number);
     }
+  }
+
+  #forgetAnswer({ results }: SessionState, number: number): void {
+    const bytes = resultBytes + (results.get(number)?.length ?? 0);
+    if (results.delete(number)) this.#bytes -= bytes;
   }
 
   #setPending(key: string, number: number, state: 'begun' | 'gathered' | 'out'): void {
