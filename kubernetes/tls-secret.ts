@@ -64,10 +64,21 @@ function parseCertificates(text: string): [X509Certificate, ...X509Certificate[]
   if (text.length > certificateFileBytesMax) {
     throw new Error(`expected at most ${certificateFileBytesMax} bytes`);
   }
-  const blocks = text.split(/(?=-----BEGIN )/);
-  const [first, ...others] = blocks
-    .filter((block) => /^-----BEGIN (?:\w+ )?CERTIFICATE-/.test(block))
-    .map((block) => new X509Certificate(block));
+  // OpenSSL reads up to the end of a certificate at a time. So it fails here where it would stop in the whole file.
+  const parts = text.trim().split(/(?<=^-----END (?:\w+ )?CERTIFICATE-----[ \t\r]*\n)/m);
+  const [first, ...others] = parts.flatMap(parsePart);
   if (first === undefined) throw new Error('expected certificates in the format PEM');
   return [first, ...others];
+}
+
+/** Returns no certificate if the part has only comments or other blocks. */
+function parsePart(part: string): X509Certificate[] {
+  const [begin, second] = part
+    .split('\n')
+    .filter((line) => /^[^#]*-BEGIN (?:\w+ )?CERTIFICATE-/.test(line));
+  if (begin === undefined) return [];
+  if (second !== undefined || !begin.startsWith('-----BEGIN')) {
+    throw new Error('expected the BEGIN and the END of each certificate at the start of a line');
+  }
+  return [new X509Certificate(part)];
 }

@@ -38,6 +38,7 @@ describe('a reload of certificates', () => {
   for (const [problem, change, nowMs] of [
     ['no file tls.key', { key: '' }],
     ['no valid certificate', { certificate: 'junk' }],
+    ['no valid certificate: ', { certificate: `${renewed.certificate} ${authority.certificate}` }],
     ['a tls.key that does not belong', { key: `${rsa.export({ type: 'pkcs8', format: 'pem' })}` }],
     ['a certificate that has expired', authority.issue('old', { days: -1 })],
     ['a certificate that is not valid before', {}, 0],
@@ -57,6 +58,11 @@ describe('a reload of certificates', () => {
   for (const [what, authorities] of Object.entries({
     empty: '',
     'no certificate': 'junk',
+    'joined without a line end': authority.certificate.trim() + renewed.authorities,
+    'indented in one line': `${authority.certificate}  ${renewed.authorities}`,
+    'indented in one certificate': `# Old\n${authority.certificate.replace(/^(?=.)/gm, ' ')}${renewed.authorities}`,
+    quoted: `"${renewed.authorities}"`,
+    'damaged in another block': `-----BEGIN X509 CRL-----\n!\n${renewed.authorities}`,
     'damaged in the middle': [0, 100, 0]
       .map((cut) => renewed.authorities.slice(0, cut || undefined))
       .join('\n'),
@@ -68,6 +74,11 @@ describe('a reload of certificates', () => {
       expect(certificates.key).to.equal(renewed.key.trim());
     });
   }
+
+  it('accepts line ends of Windows, and an authority that is commented out', () => {
+    const text = expired.certificate.replace(/^(?=.)/gm, '# ') + authority.certificate.repeat(2);
+    expect(reload({ authorities: text.replaceAll('\n', '\r\n') }).problems).to.deep.equal([]);
+  });
 
   it('accepts comments, and expired certificates that clients do not need', () => {
     const { problems } = reload({
