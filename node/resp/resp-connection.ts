@@ -151,7 +151,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     const held = this.#held;
     const total = held.length + chunk.length;
     if (this.#roomless !== undefined) {
-      this.#skip(this.#roomless, chunk);
+      this.#feedRoomless(this.#roomless, chunk);
     } else if (!this.runs) {
       if (!this.client.readsWhileWaiting(total)) this.#socket.pause();
       this.#hold(chunk);
@@ -258,7 +258,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   }
 
   #hold(bytes: Uint8Array): boolean {
-    const { allowance, clock, roomless, statistics } = this.#context;
+    const { allowance, clock, statistics } = this.#context;
     const held = this.#held;
     if (held.length === 0 && bytes[0] === 0x16 && bytes[1] === 3) {
       // A TLS greeting has no line end, so both sides would wait forever.
@@ -279,12 +279,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       this.fail('BUSY too many commands are waiting, try again later');
     } else {
       this.#roomless = command;
-      if (command.waits) {
-        this.#socket.pause();
-        roomless.add(this);
-      } else {
-        this.#endSkipped(command);
-      }
+      this.#continueRoomless(command);
     }
     return false;
   }
@@ -307,26 +302,27 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       // The input after it may wait for room too.
       return !this.#waitsForRoom;
     }
-    if (!command.waits) {
-      this.#socket.resume();
-      this.#endSkipped(command);
-    }
+    if (!command.waits) this.#continueRoomless(command);
     return !command.waits;
   }
 
-  /**
-   * Replies to a skipped command that had already arrived completely: no later bytes would trigger
-   * the reply. Deferred until the current call has ended.
-   */
-  #endSkipped(command: RoomlessCommand): void {
-    const { behind } = command;
-    if (behind === undefined) return;
+  /** Arranges the next step of the command. Called after each change of its state. */
+  #continueRoomless(command: RoomlessCommand): void {
+    if (command.isSkipping) {
+      if (this.#ended) this.finish();
+      else this.#socket.resume();
+      return;
+    }
     this.#socket.pause();
-    setImmediate(() => {
-      if (this.#closed || this.#roomless !== command) return;
-      this.#endRoomless(command, behind);
-      this.advance();
-    });
+    if (command.waits) this.#context.roomless.add(this);
+    else setImmediate(() => this.#endSkipped(command));
+  }
+
+  /** Replies to a skipped command that had already arrived completely: no later bytes would trigger the reply. */
+  #endSkipped(command: RoomlessCommand): void {
+    if (this.#closed || this.#roomless !== command || command.behind === undefined) return;
+    this.#endRoomless(command, command.behind);
+    this.advance();
   }
 
   #endRoomless(command: RoomlessCommand, rest: Uint8Array): void {
@@ -335,10 +331,10 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (rest.length > 0) this.#handleInput(rest);
   }
 
-  /** Discards bytes of a command that has no room. Sends the error when the command is over. */
-  #skip(command: RoomlessCommand, chunk: Uint8Array): void {
-    const rest = command.skip(chunk);
-    if (rest !== undefined) this.#endRoomless(command, rest);
+  #feedRoomless(command: RoomlessCommand, chunk: Uint8Array): void {
+    const rest = command.receiveBytes(chunk);
+    if (rest === undefined) this.#continueRoomless(command);
+    else this.#endRoomless(command, rest);
   }
 
   /** The command that the client is sending; undefined if there is none. */
@@ -449,7 +445,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.taken) this.#context.intake.runChunks();
     // No more bytes arrive of a command that is being skipped.
     const { isWaiting } = this.client;
-    if (this.runs || isWaiting || this.#roomless?.waits === false) this.finish();
+    if (this.runs || isWaiting || this.#roomless?.isSkipping) this.finish();
   }
 
   /** Sends an error and closes the connection, because the rest of the input can't be parsed. */

@@ -47,14 +47,15 @@ export class RoomlessCommand {
     this.#allowance = allowance;
     this.#held = held;
     this.#untilMs = nowMs + serverLimits.roomPatienceMs;
-    if (held.memoryIsFull || !allowance.takeBytes('heap', bytes.length)) this.#passOver(bytes);
-    else this.#waiting = new Uint8Array(bytes);
+    this.#waitOrPassOver(bytes);
   }
 
-  /**
-   * Whether the command waits for room. If false, the client may continue to send, because the
-   * bytes are discarded.
-   */
+  /** Whether more bytes of the command must arrive, which are discarded. */
+  get isSkipping(): boolean {
+    return !this.waits && this.#behind === undefined;
+  }
+
+  /** Whether the command waits for room. */
   get waits(): boolean {
     return this.#waiting !== undefined;
   }
@@ -87,10 +88,19 @@ export class RoomlessCommand {
   }
 
   /**
-   * Discards the bytes of the command. Returns the input after it, or undefined if the command is
-   * not over.
+   * Returns the input after the command if these bytes end its skipping. Bytes can also arrive while the
+   * connection doesn't read, because it divides chunks. They are kept then.
    */
-  skip(bytes: Uint8Array): Uint8Array | undefined {
+  receiveBytes(bytes: Uint8Array): Uint8Array | undefined {
+    const kept = this.#waiting ?? this.#behind;
+    if (kept === undefined) return this.#skip(bytes);
+    const joined = Buffer.concat([kept, bytes]);
+    if (this.waits) this.#waitOrPassOver(joined);
+    else this.#behind = joined;
+    return undefined;
+  }
+
+  #skip(bytes: Uint8Array): Uint8Array | undefined {
     const skipped = this.#skipper?.skip(bytes);
     return skipped?.isOver === true ? bytes.subarray(skipped.length) : undefined;
   }
@@ -100,12 +110,19 @@ export class RoomlessCommand {
     this.#waiting = undefined;
   }
 
+  #waitOrPassOver(bytes: Uint8Array): void {
+    this.free();
+    const canWait = !this.#held.memoryIsFull && this.#allowance.takeBytes('heap', bytes.length);
+    if (canWait) this.#waiting = new Uint8Array(bytes);
+    else this.#passOver(bytes);
+  }
+
   #passOver(bytes: Uint8Array): void {
     if (this.#held.memoryIsFull) this.#error = errors.memory;
     this.#skipper = new CommandSkipper();
     this.#skipper.skip(this.#held.view(0, this.#held.length));
     this.#held.free();
-    const behind = this.skip(bytes);
+    const behind = this.#skip(bytes);
     // The bytes may be in a window that the next connection overwrites.
     if (behind !== undefined) this.#behind = new Uint8Array(behind);
   }
