@@ -74,6 +74,7 @@ describe('the figures of a cluster', () => {
     };
     expect(await explain(0.5)).to.equal('demo-1: not ready for more than a minute');
     expect(await explain(1)).to.match(/^demo-1: .* its memory is full.* resources\.limits\.memory/);
+    expect(world.condition('MemoryFull')?.message).to.include('memory budget of demo-1 is left');
   });
 
   it('have no shards until every leader has answered', async () => {

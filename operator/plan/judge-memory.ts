@@ -41,8 +41,9 @@ export function judgeMemory(context: Context): NewCondition {
   const { cluster, figures } = context;
   const old = cluster.status?.conditions?.find(({ type }) => type === 'MemoryFull');
   const before = levelOf(old?.reason);
+  const starting = [...(figures?.fullStartingNodes ?? [])];
   // No node has answered since the operator started. Keep the old condition.
-  if (figures === undefined || figures.nodes.size === 0) {
+  if (figures === undefined || figures.nodes.size + starting.length === 0) {
     return newCondition('MemoryFull', memoryReasons[before], old?.message);
   }
   const nodes = [...figures.nodes].map(([node, { memoryUsed }]) => ({
@@ -51,7 +52,7 @@ export function judgeMemory(context: Context): NewCondition {
   }));
   const named = (level: MemoryLevel) =>
     nodes.flatMap((one) => (one.level === level ? [one.node] : [])).sort();
-  const full = named('full');
+  const full = [...named('full'), ...starting].sort();
   if (evictsKeys(context)) {
     return full.length === 0
       ? newCondition('MemoryFull', 'EnoughMemory')
