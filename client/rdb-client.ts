@@ -25,6 +25,7 @@ import { moveReplica, type ReplicaMove } from './move-replica.ts';
 import { errorFromCall, RdbError } from './rdb-error.ts';
 import { readShard } from './read-shard.ts';
 import { Router } from './router.ts';
+import { checkTlsOptions } from './tls-settings.ts';
 import { transferLeadership } from './transfer-leadership.ts';
 
 export interface ConnectOptions {
@@ -98,6 +99,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   if (seeds.length === 0) throw new RdbError('INVALID', 'addresses must name at least one node');
   const timeoutMs = checkTimeout(options.timeoutMs ?? timeoutMsDefault);
   const connectTimeoutMs = checkTimeout(options.connectTimeoutMs ?? connectTimeoutMsDefault);
+  if (options.tls !== undefined) checkTlsOptions(options.tls);
   options.signal?.throwIfAborted();
   const router = new Router(seeds, chooseAccess(targets, options));
   try {

@@ -3,10 +3,22 @@ import { isIP } from 'node:net';
 import {
   type ConnectionOptions,
   checkServerIdentity,
+  createSecureContext,
   type PeerCertificate,
   type SecureContextOptions,
 } from 'node:tls';
 import type { TlsOptions } from './login.ts';
+import { RdbError } from './rdb-error.ts';
+
+/** Throws RdbError `INVALID` if no connection could use the options. */
+export function checkTlsOptions(tls: TlsOptions): void {
+  try {
+    createSecureContext(secureContextOptionsOf(tls));
+  } catch (error) {
+    const why = (error as Error).message;
+    throw new RdbError('INVALID', `TLS needs a certificate and its key in the format PEM: ${why}`);
+  }
+}
 
 export function connectionOptionsOf(host: string, tls: TlsOptions): ConnectionOptions {
   return {

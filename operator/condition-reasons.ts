@@ -362,6 +362,12 @@ export const reasons = {
       action:
         'Load the data again if you need it. The condition ends after ten minutes, and status.lastFailovers keeps the loss.',
     },
+    CertificateInvalid: {
+      status: true,
+      meaning:
+        'The TLS Secret is missing or invalid. New pods may not start, and clients refuse an expired certificate.',
+      action: 'See the condition CertificateValid.',
+    },
     ApiErrors: {
       status: true,
       meaning: 'The API server returns errors to the operator. Clients are not affected.',

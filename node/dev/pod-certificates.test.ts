@@ -71,6 +71,12 @@ describe('programs in a pod, with a certificate for a public name', function () 
     expect(await failureOf(openRedis(await mount(stranger, '')))).to.contain('issuer certificate');
   });
 
+  it('cause a clear error if the key does not belong to the certificate', async () => {
+    const pod = await mount({ ...authority.issue('demo'), key: own.key }, '', 'Required');
+    const options = { addresses: [`${localhost}:1`], ...(await chooseCertificates(pod)) };
+    expect(await failureOf(connect(options))).to.match(/^RdbError.* a certificate and its key/);
+  });
+
   it('name the missing usage if the nodes require certificates of clients', async () => {
     const pod = await mount(own, authority.certificate, 'Required');
     expect(await failureOf(chooseCertificates(pod))).to.contain('the usage "client auth"');

@@ -87,7 +87,7 @@ describe('TLS certificates of a cluster', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
-  it('are reported when they expire soon', async () => {
+  it('are reported when they expire soon, and are a fault afterwards', async () => {
     putSecret(authority.issue('demo'));
     world.create({ tls });
     await world.settle();
@@ -96,6 +96,10 @@ describe('TLS certificates of a cluster', () => {
     await world.reconcile();
     expect(world.condition('CertificateValid')?.message).to.match(/: renew Secret demo-tls$/);
     expect(world.eventReasons()).to.include('CertificateExpiresSoon');
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    world.offsetMs = 31 * 86_400_000;
+    await world.reconcile();
+    expect(world.reasonOf('Degraded')).to.equal('CertificateInvalid');
   });
 
   it('are never left out of a new cluster', async () => {

@@ -57,6 +57,9 @@ export function judgeDegraded(
   if (memory?.status === true) faults.push(['MemoryFull', memory.message]);
   const reset = resetText(context, lastFailovers);
   if (reset !== undefined) faults.push(['DataReset', reset]);
+  if (findings.certificateProblem !== undefined) {
+    faults.push(['CertificateInvalid', findings.certificateProblem]);
+  }
   if (findings.apiErrors.length > 0) faults.push(['ApiErrors', namesText(findings.apiErrors)]);
   const first = faults[0];
   if (first === undefined) return newCondition('Degraded', 'NoFault');
