@@ -135,7 +135,7 @@ async function connectOrDiagnose(
     return await connect({ ...options, addresses });
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
-    if (error.reason === 'INVALID') throw new UsageError(`--addresses: ${error.message}`);
+    if (error.reason === 'INVALID') throw new UsageError(error.message);
     if (error.reason !== 'UNAVAILABLE') throw error;
     // A URL can ask for TLS, and its password must not be printed.
     const targets = addresses.flatMap((text) => parseTarget(text) ?? []);
