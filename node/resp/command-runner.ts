@@ -29,6 +29,8 @@ const reader = new CommandReader();
 type Blocked =
   /** The next command waits for its shard. */
   | 'parked'
+  /** The connection has ended while a command was parked. */
+  | 'cancelled'
   /** A command in JavaScript is not done yet. */
   | 'waiting'
   /** A long value is being sent. */
@@ -400,13 +402,19 @@ export class CommandRunner {
     }
   }
 
+  /** The connection ends, and perhaps has not stored its parked command. So nothing must repeat or refuse that command. */
+  cancelParked(): void {
+    if (this.blocked !== 'parked') return;
+    this.blocked = 'cancelled';
+    this.#context.parking.remove(this.#parked);
+    this.#waiting.reset();
+  }
+
   /** Stops waiting. Called once, when the connection is closed. */
   free(): void {
     // The engine undoes the slices when it closes the connection. Its handle isn't valid after that.
     this.#isHolding = false;
-    if (this.blocked === 'parked') {
-      this.#context.parking.remove(this.#parked);
-    }
+    this.cancelParked();
     const { waiting } = this.#client;
     if (waiting !== undefined) this.#context.waiting.remove(waiting);
   }

@@ -114,9 +114,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     const { clock, intake, statistics } = this.#context;
     if (this.#closingSinceMs !== 0) return;
     statistics.addInputBytes(chunk.length);
-    if (this.taken) {
-      intake.runChunks();
-    }
+    if (this.taken) intake.runChunks();
     if (this.#held.length === 0 && this.runs && intake.takeChunk(this, chunk)) return;
     this.#recordArrival(clock.monotonicMs());
     this.#handleInput(chunk);
@@ -457,6 +455,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** Closes the connection after all replies are written. */
   finish(): void {
     if (this.#closingSinceMs !== 0 || this.#closed) return;
+    this.#runner.cancelParked();
     const { uncommitted } = this.#output;
     if (uncommitted !== undefined) {
       uncommitted.last = true;
