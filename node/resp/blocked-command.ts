@@ -28,6 +28,8 @@ export class BlockedCommand implements WaitingClient {
     const { clock, engine, waiting } = this.#context;
     const end = outputEnd + needed;
     this.#replacement = needed > 0 ? engine.output.slice(outputEnd, end) : undefined;
+    // No bound counts this copy, so it must not stay. But the connection has not stored the command yet.
+    if (needed > 0) queueMicrotask(() => this.#storeReplacement());
     if (this.#client.waiting !== this) {
       this.untilMs = length === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + length;
     }
@@ -40,18 +42,22 @@ export class BlockedCommand implements WaitingClient {
   /** The command was executed or refused. */
   reset(): void {
     if (this.#client.waiting !== this) return;
+    this.#replacement = undefined;
     this.#client.waiting = undefined;
     this.#context.waiting.remove(this);
   }
 
   retry(): void {
+    if (this.#storeReplacement()) this.#owner.retryParked();
+  }
+
+  /** Returns false if it had no room, and the command was refused. */
+  #storeReplacement(): boolean {
     const replacement = this.#replacement;
     this.#replacement = undefined;
-    if (replacement !== undefined && !this.#owner.replaceParked(replacement)) {
-      this.#owner.refuseParked(outOfMemory);
-    } else {
-      this.#owner.retryParked();
-    }
+    if (replacement === undefined || this.#owner.replaceParked(replacement)) return true;
+    this.#owner.refuseParked(outOfMemory);
+    return false;
   }
 
   end(error?: string): void {

@@ -4,7 +4,7 @@
  * make room for clients that make progress.
  *
  * An open transaction keeps its memory until more input arrives. So transactions get only a part of
- * the heap, and have their own bound in the arena.
+ * the heap, and have their own bound in the arena. Commands that wait for elements on the port `any` share both.
  */
 import type { Engine } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';

@@ -38,3 +38,69 @@ describe('a command without room to wait, on the port direct', () => {
     }
   }
 });
+
+describe('the memory of commands that wait', () => {
+  const options = { ...small, valueBytesMax: 2 ** 16 };
+  const keys = Array.from({ length: 20 }, (_, index) => `{a}${index}${key}`);
+  const [first = ''] = keys;
+  const cases = [
+    { command: ['BLPOP', ...keys, '0'], write: ['RPUSH', first, 'x'], reply: '*2' },
+    {
+      command: ['XREAD', 'BLOCK', '0', 'STREAMS', ...keys.slice(0, 5), ...'$'.repeat(5)],
+      write: ['XADD', first, '1-1', 'f', 'v'],
+      reply: '*1',
+    },
+  ];
+  for (const { command, write, reply } of cases) {
+    for (const [node, role] of ['the leader', 'another node'].entries()) {
+      it(`is bounded and freed for ${command[0]} on the port any of ${role}`, async () => {
+        const bounds = { ...small.bounds, inputBytes: 2 ** 18 };
+        await using served = await serveAny(2, { ...options, bounds, budgetBytes: 2 ** 25 });
+        await using stack = new AsyncDisposableStack();
+        const { statistics } = served.nodes[node] ?? expect.fail('no node');
+        const connect = async () => stack.use(await RawClient.connect(served.ports[node] ?? 0));
+        const clients: RawClient[] = [];
+        while (statistics.sum('overloads') === 0) {
+          expect(clients.length * command.join('').length).to.be.below(3_000_000);
+          const count = clients.push((await connect()).command(...command));
+          await until(
+            () => statistics.sum('blockedClients') + statistics.sum('overloads') >= count,
+          );
+        }
+        const refused = clients.at(-1) ?? expect.fail('no client');
+        expect(await refused.line()).to.match(/^-BUSY the memory for commands that wait/);
+        await refused.expect(['BLPOP', 'short', '0.001'], '*-1\r\n');
+        refused.command(...write);
+        expect(await Promise.any(clients.slice(0, -1).map((one) => one.line()))).to.equal(reply);
+        await stack.disposeAsync();
+        await until(
+          () => statistics.sum('heldLocalBytes') + statistics.sum('heldArenaBytes') === 0,
+        );
+      });
+    }
+  }
+
+  it('is freed if the client leaves during an attempt', async () => {
+    await using served = await serveAny(2, small);
+    const { statistics } = served.nodes[1] ?? expect.fail('no node');
+    await using client = await RawClient.connect(served.ports[1] ?? 0);
+    client.command('BLPOP', key, '0');
+    await until(() => statistics.sum('blockedClients') === 1);
+    served.lead(0, undefined);
+    await until(() => statistics.sum('repeatedRequests') > 0);
+    expect(statistics.sum('heldArenaBytes')).to.be.above(key.length);
+    client.socket.destroy();
+    await until(() => statistics.sum('heldArenaBytes') === 0);
+  });
+
+  it('includes the IDs that replace $ on the port direct', async () => {
+    await using served = await serveAny(1, { shards: 1 });
+    const { port, statistics } = served.nodes[0] ?? expect.fail('no node');
+    await using client = await RawClient.connect(port);
+    const id = '1000000000000000000-1000000000000000000';
+    await client.expect(['XADD', 's', id, 'f', 'v'], `$${id.length}\r\n${id}\r\n`);
+    client.command('XREAD', 'BLOCK', '0', 'STREAMS', ...'s'.repeat(100), ...'$'.repeat(100));
+    await until(() => statistics.sum('blockedClients') === 1);
+    expect(statistics.sum('heldLocalBytes')).to.be.above(100 * id.length);
+  });
+});

@@ -311,6 +311,8 @@ export const serverLimits = {
    * more closed connections are noticed late.
    */
   waitingInputBytesMax: 4 * kibibyte,
+  /** On the port `any`, a command up to this length can always wait, as a part of `connectionBytes`. */
+  waitingShortBytes: 512,
   /**
    * How often a thread checks the time-outs of clients that wait for elements. An arrival wakes the thread earlier. A check
    * takes about 1 µs.

@@ -9,6 +9,7 @@ import { engineLimits } from '../../engine/limits.ts';
 import type { Incarnation } from '../core/identity.ts';
 import type { RequestId } from '../core/session-codec.ts';
 import { BrokenFrame } from './frame-reader.ts';
+import { limits } from './limits.ts';
 import type { WireReader } from './wire-reader.ts';
 import type { WireWriter } from './wire-writer.ts';
 
@@ -95,12 +96,17 @@ const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin
 /** Writes the fields of a request. `number` identifies it on the connection. */
 export function writeRequest(to: WireWriter, number: number, request: ForwardedRequest): void {
   const { id } = request;
+  // A connection that ends still sends its bytes, and the request can free its buffer in the arena before that.
+  const isInArena =
+    request.commands.length >= limits.insertedBytesMin &&
+    request.commands.buffer instanceof SharedArrayBuffer;
+  const commands = isInArena ? new Uint8Array(request.commands) : request.commands;
   to.number(requestField.number, number);
   to.number(requestField.shard, request.shard);
-  if (request.keys === undefined) to.longBytes(requestField.commands, request.commands);
+  if (request.keys === undefined) to.longBytes(requestField.commands, commands);
   else {
     to.bytes(requestField.commands, refusedByOlderNodes);
-    to.longBytes(requestField.limitedCommands, request.commands);
+    to.longBytes(requestField.limitedCommands, commands);
     for (const key of request.keys) to.bytes(requestField.keys, Buffer.from(key, 'latin1'));
   }
   to.number(requestField.resp3, request.protocol === 3 ? 1 : 0);

@@ -7,7 +7,6 @@
  */
 
 import { serverLimits } from '../../runtime/limits.ts';
-import { copyChunks } from '../../sockets/compact-chunks.ts';
 import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
 import { lastCommand } from '../dispatch.ts';
@@ -27,6 +26,7 @@ import { readChunk } from './read-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
 import { explainSeveralSlots } from './several-slots.ts';
 import { type Replier, type ReplyListener, TransactionCommands } from './transaction-commands.ts';
+import { WaitingMemory } from './waiting-memory.ts';
 
 const reader = new CommandReader();
 const clientHasLeft =
@@ -179,13 +179,17 @@ export class AnyRunner extends CommandRunner implements Replier {
     }
     client.lastCommand = row.name.toLowerCase();
     const slot = reader.routingSlot(row, client.database) ?? 0;
+    const queue = queueOf(row, reader, client.database);
+    const memory = new WaitingMemory(context.allowance);
+    const refusal = memory.storeCommand(command);
+    if (refusal !== undefined) {
+      this.replyNow(refusal);
+      return 1;
+    }
     client.recordWrite(context.engine.shardOfSlot(slot));
     const running = this.#beginWaiting(1);
     const request = new BlockingRequest({
-      ...{ runner: this.#options, router: this.#router, slot },
-      command: copyChunks([command]),
-      queue: queueOf(row, reader, client.database),
-      timeoutMs,
+      ...{ runner: this.#options, router: this.#router, slot, memory, queue, timeoutMs },
       onReplies: (all) => {
         const replies = explainSeveralSlots(all, 0) ?? all;
         const { length } = replies;
@@ -317,6 +321,8 @@ export class AnyRunner extends CommandRunner implements Replier {
 
   override free(): void {
     super.free();
+    const { waiting } = this.#options.client;
+    if (waiting instanceof BlockingRequest) waiting.free();
     this.#transactions.end();
     this.#rest?.abandon();
     this.#rest = undefined;

@@ -6,12 +6,12 @@
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { blockMilliseconds, keysBehindStreams } from '../../engine/command-table/stream-keys.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { copyChunks } from '../../sockets/compact-chunks.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
 import type { CommandReader } from './command-reader.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { WaitingMemory } from './waiting-memory.ts';
 
 /**
  * Returns how long the command in the reader waits for elements of its keys, in milliseconds; 0: without a limit.
@@ -46,8 +46,8 @@ export function queueOf(
 export interface BlockingOptions {
   readonly runner: RunnerOptions;
   readonly router: RequestRouter;
-  /** The whole command. */
-  readonly command: Uint8Array;
+  /** The whole command. The request frees it. */
+  readonly memory: WaitingMemory;
   readonly slot: number;
   readonly queue: string | undefined;
   /** 0: without a limit. */
@@ -71,7 +71,8 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   readonly queue: string | undefined;
   seen = 0;
   readonly #options: BlockingOptions;
-  #command: Uint8Array;
+  /** The router has the command, and calls `onReplies` later. */
+  #isSent = false;
 
   constructor(options: BlockingOptions) {
     const { client, context } = options.runner;
@@ -79,7 +80,6 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     this.protocol = client.protocol;
     this.database = client.database;
     this.queue = options.queue;
-    this.#command = options.command;
     // The leader refuses invalid numbers.
     const { timeoutMs } = options;
     this.untilMs =
@@ -99,7 +99,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   }
 
   get commands(): Uint8Array {
-    return this.#command;
+    return this.#options.memory.command;
   }
 
   get isGone(): boolean {
@@ -133,23 +133,31 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     const { router, runner } = this.#options;
     // Elements that arrive from now on cause another attempt.
     this.seen = runner.context.engine.arrivals(this.slot);
+    this.#isSent = true;
     router.send(this);
   }
 
   onReplies(replies: Uint8Array): void {
-    const { router, runner } = this.#options;
+    const { memory, router, runner } = this.#options;
+    this.#isSent = false;
     const nothing = nulls[this.protocol];
     const isEmpty = replies.length === 0 || nothing.equals(replies.subarray(0, nothing.length));
     if (!isEmpty) {
       this.#finish(replies);
       return;
     }
-    // The leader can replace the command, because `$` in XREAD would have another meaning later.
-    if (replies.length > nothing.length) {
-      this.#command = copyChunks([replies.subarray(nothing.length)]);
-    }
     router.release(replies.length);
-    if (this.isGone) return;
+    if (this.isGone) {
+      memory.free();
+      return;
+    }
+    // The leader can replace the command, because `$` in XREAD would have another meaning later.
+    const replacement = replies.subarray(nothing.length);
+    const refusal = replacement.length > 0 ? memory.storeCommand(replacement) : undefined;
+    if (refusal !== undefined) {
+      this.#finishWithOwn(Buffer.from(refusal));
+      return;
+    }
     runner.client.waiting = this;
     runner.context.waiting.wait(this);
     // During the attempt, the client can have left, or the connection can have stopped to read.
@@ -158,19 +166,29 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
 
   retry(): void {
     if (this.isGone) return;
-    const error = findLostRights(this.#options.runner.client, this.#options.command);
+    const error = findLostRights(this.#options.runner.client, this.commands);
     if (error === undefined) this.#send();
     else this.end(error);
   }
 
   end(error?: string): void {
-    const reply = error === undefined ? nulls[this.protocol] : Buffer.from(`-${error}\r\n`);
+    this.#finishWithOwn(error === undefined ? nulls[this.protocol] : Buffer.from(`-${error}\r\n`));
+  }
+
+  /** Called when the connection is closed. An attempt needs the command until it ends. */
+  free(): void {
+    if (!this.#isSent) this.#options.memory.free();
+  }
+
+  /** For a reply that the router doesn't count yet. */
+  #finishWithOwn(reply: Uint8Array): void {
     this.#options.router.hold(reply.length);
     this.#finish(reply);
   }
 
   #finish(replies: Uint8Array): void {
-    const { runner, onReplies } = this.#options;
+    const { memory, runner, onReplies } = this.#options;
+    memory.free();
     runner.client.waiting = undefined;
     runner.context.waiting.remove(this);
     onReplies(replies);
