@@ -12,7 +12,10 @@ for (const way of ['direct', 'any', 'forwarded']) {
     afterEach(() => void Object.assign(serverLimits, { abandonedSearchMs }));
 
     async function serveLeader() {
-      const served = await serveAny(2, { shards: 1 });
+      const served = await serveAny(2, {
+        shards: 1,
+        bounds: { inputBytes: 2 ** 17, outputBytes: 2 ** 23 },
+      });
       const [leader] = served.nodes;
       if (leader === undefined) throw new Error('no node');
       const port = way === 'direct' ? leader.port : (served.ports[way === 'any' ? 0 : 1] ?? 0);
@@ -35,6 +38,24 @@ for (const way of ['direct', 'any', 'forwarded']) {
       await begun.promise;
       client.command('PING').socket.end();
       expect(await runCommand(next, 'KEYS', '*')).to.deep.equal([]);
+    });
+
+    it('is refused if too many long patterns wait behind another search', async () => {
+      await using served = await serveLeader();
+      await using stack = new AsyncDisposableStack();
+      const scan = served.engine.scan.bind(served.engine);
+      served.engine.scan = (...given) => ({ ...scan(...given), cursor: 1n });
+      const replies: Promise<string>[] = [];
+      for (let count = 0; count < 10; count++) {
+        const client = stack.use(await RawClient.connect(served.port));
+        replies.push(client.command('KEYS', 'a'.repeat(10_000)).line());
+      }
+      expect(await Promise.race(replies)).to.match(/^-BUSY the memory for commands that wait/);
+      served.engine.scan = scan;
+      expect(await Promise.all(replies)).to.include('*0');
+      for (const { statistics } of served.nodes) {
+        expect(statistics.sum('heldLocalBytes')).to.equal(0);
+      }
     });
 
     it('answers a client that has only closed its side, as nc does', async () => {

@@ -7,6 +7,18 @@ import type { RespConnection } from './resp-connection.ts';
 
 const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB']);
 
+export const noRoomForArguments =
+  'BUSY the memory for commands that wait is full: try again later, or send shorter arguments';
+
+/**
+ * Returns the heap that a command must take with `takeQueued` until it ends, because it can keep its arguments for hours.
+ * CLIENT LIST can wait behind a search.
+ */
+export function bytesKeptBySearch(name: string, argumentBytes: number): number {
+  const isLong = argumentBytes > serverLimits.waitingShortBytes;
+  return isLong && (searches.has(name) || name === 'CLIENT') ? argumentBytes : 0;
+}
+
 /** Treats a long search like a command that waits, whose connection can close at once. `name`: upper case. */
 export function watchSearch(owner: RespConnection, name: string, done: Promise<unknown>): void {
   if (!searches.has(name)) return;

@@ -311,7 +311,7 @@ export const serverLimits = {
    * more closed connections are noticed late.
    */
   waitingInputBytesMax: 4 * kibibyte,
-  /** On the port `any`, a command up to this length can always wait, as a part of `connectionBytes`. */
+  /** The copy of a waiting command up to this length is a part of `connectionBytes`, so it always has room. */
   waitingShortBytes: 512,
   /**
    * How often a thread checks the time-outs of clients that wait for elements. An arrival wakes the thread earlier. A check

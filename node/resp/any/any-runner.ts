@@ -11,7 +11,7 @@ import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
 import { lastCommand } from '../dispatch.ts';
 import { frameEnd } from '../frame.ts';
-import { watchSearch } from '../long-searches.ts';
+import { bytesKeptBySearch, noRoomForArguments, watchSearch } from '../long-searches.ts';
 import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
@@ -132,7 +132,13 @@ export class AnyRunner extends CommandRunner implements Replier {
     if (replied !== undefined) return { end, replied };
     const command = this.#clusterCommand();
     if (command === undefined) return undefined;
-    this.#runClusterCommand(command);
+    const { allowance } = this.#options.context;
+    const keptBytes = bytesKeptBySearch(reader.row()?.name ?? '', end - start);
+    if (keptBytes > 0 && !allowance.takeQueued('heap', keptBytes, true)) {
+      this.replyNow(`-${noRoomForArguments}\r\n`);
+      return { end, replied: 1 };
+    }
+    this.#runClusterCommand(command, keptBytes);
     return { end, replied: 0 };
   }
 
@@ -221,8 +227,8 @@ export class AnyRunner extends CommandRunner implements Replier {
     return { end, replied: this.blocked === undefined ? count : 0 };
   }
 
-  #runClusterCommand(command: ClusterCommand): void {
-    const { client, owner } = this.#options;
+  #runClusterCommand(command: ClusterCommand, keptBytes: number): void {
+    const { client, context, owner } = this.#options;
     const words = Array.from({ length: reader.count }, (_, index) =>
       Buffer.from(reader.argument(index)),
     );
@@ -239,7 +245,10 @@ export class AnyRunner extends CommandRunner implements Replier {
     client.lastCommand = lastCommand(words);
     const done = command(call);
     watchSearch(owner, word(words[0]), done);
-    void done.then((replies) => this.#deliverOwn(replies, running));
+    void done.then((replies) => {
+      context.allowance.releaseQueued('heap', keptBytes);
+      this.#deliverOwn(replies, running);
+    });
   }
 
   /** For a command in the reader with more keys than the engine accepts. Returns false unless it can run in steps. */
