@@ -6,7 +6,7 @@
 
 import { serverLimits } from '../runtime/limits.ts';
 import { frameEnd } from './frame.ts';
-import type { InputAllowance } from './input-allowance.ts';
+import type { InputAllowance, Place } from './input-allowance.ts';
 
 const nothing = new Uint8Array(0);
 
@@ -34,6 +34,15 @@ export class HeldInput {
   /** Arena address of the bytes, or 0 while they are on the heap. */
   get address(): number {
     return this.#address;
+  }
+
+  get place(): Place {
+    return this.#address === 0 ? 'heap' : 'arena';
+  }
+
+  /** Bytes of the buffer in that place. */
+  get roomBytes(): number {
+    return this.#address === 0 ? this.#local.length : this.#capacity;
   }
 
   /** Bytes of the buffer in the arena. */
@@ -66,8 +75,7 @@ export class HeldInput {
   /** Makes room for this many more bytes. Returns false if a bound is reached. */
   reserve(bytes: number, needed = 0): boolean {
     const length = this.#length + bytes;
-    const room = this.#address === 0 ? this.#local.length : this.#capacity;
-    return length <= room || this.#grow(length, needed);
+    return length <= this.roomBytes || this.#grow(length, needed);
   }
 
   /** Returns bytes [start, end). The view is valid until the next change. */

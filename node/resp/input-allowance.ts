@@ -44,6 +44,7 @@ export class InputAllowance {
   /** The part of `#bytes` that belongs to transactions. */
   readonly #queued: Record<Place, number> = { heap: 0, arena: 0 };
   readonly #queuedArenaBytesMax: number;
+  readonly #shortages = new Set<Place>();
   /** The only input whose buffer is outside of the bound. */
   #exempt: GrowingInput | undefined;
 
@@ -75,7 +76,9 @@ export class InputAllowance {
   takeBytes(place: Place, bytes: number, isWhole = false): boolean {
     const share = isWhole ? 1 : 1 - serverLimits.wholeInputShare;
     while (this.#sharedBytes(place) + bytes > this.#bytesMax[place] * share) {
-      if (!this.#options.cutOffSlowest(place)) return false;
+      if (this.#options.cutOffSlowest(place)) continue;
+      this.#shortages.add(place);
+      return false;
     }
     this.#count(place, bytes);
     return true;
@@ -90,6 +93,13 @@ export class InputAllowance {
     this.#exempt = input;
     this.#count('arena', bytes);
     return true;
+  }
+
+  /** Returns the places where `takeBytes` has found no room since the last call. */
+  takeShortages(): { readonly place: Place; readonly bytesMax: number }[] {
+    const places = [...this.#shortages];
+    this.#shortages.clear();
+    return places.map((place) => ({ place, bytesMax: this.#bytesMax[place] }));
   }
 
   endExemption(input: GrowingInput): void {

@@ -85,6 +85,10 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     return this.#held.length;
   }
 
+  get held(): Pick<HeldInput, 'place' | 'roomBytes' | 'free'> {
+    return this.#held;
+  }
+
   get unsentBytes(): number {
     return this.#socket.unsentBytes;
   }
@@ -415,11 +419,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   sent(): void {
     if (this.#closed) return;
     this.#output.onSent();
-    if (this.#runner.blocked === 'sending') {
-      this.sendLongValue();
-    } else {
-      this.advance();
-    }
+    if (this.#runner.blocked === 'sending') this.sendLongValue();
+    else this.advance();
   }
 
   /** Continues a long reply. Called when the runner has begun one, and when the client reads. */

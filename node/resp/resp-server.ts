@@ -27,6 +27,7 @@ import { SlowSenders } from './slow-senders.ts';
 import { limitStrangerRecords } from './stranger-records.ts';
 import { UnsentReplies } from './unsent-replies.ts';
 import { WaitingClients } from './waiting-clients.ts';
+import { cutOffWaitingInput } from './waiting-input.ts';
 
 /** The port of a connection. */
 interface Entrance {
@@ -422,6 +423,7 @@ export class RespServer {
     this.#services.rates.sample();
     this.#unsent.cutOffLate(nowMs - this.#times.slowConsumerMs);
     statistics.set('unsentBytes', this.#unsent.bytes);
+    cutOffWaitingInput(this.#context, this.#connections);
     this.#senders.check();
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();

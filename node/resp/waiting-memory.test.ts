@@ -104,3 +104,26 @@ describe('the memory of commands that wait', () => {
     expect(statistics.sum('heldLocalBytes')).to.be.above(100 * id.length);
   });
 });
+
+describe('input behind commands that wait', () => {
+  for (const name of ['direct', 'any']) {
+    it(`gives way to other clients on the port ${name}`, async () => {
+      const bounds = { ...small.bounds, inputBytes: 2 ** 16 };
+      await using served = await serveAny(1, { shards: 1, bounds });
+      await using stack = new AsyncDisposableStack();
+      const { port, statistics } = served.nodes[0] ?? expect.fail('no node');
+      const connect = async () =>
+        stack.use(await RawClient.connect(name === 'any' ? (served.ports[0] ?? 0) : port));
+      const modest = (await connect()).command('BLPOP', 'modest', '0');
+      for (let count = 2; statistics.sum('overloads') === 0; count++) {
+        (await connect()).socket.write(`BLPOP k 0\r\n${'PING\r\n'.repeat(1000)}`);
+        await until(
+          () => statistics.sum('blockedClients') === count || statistics.sum('overloads') > 0,
+        );
+      }
+      await until(() => statistics.sum('heldLocalBytes') < 0.6 * bounds.inputBytes);
+      await (await connect()).expect(['RPUSH', 'modest', 'x'], ':1\r\n');
+      expect(await modest.line()).to.equal('*2');
+    });
+  }
+});

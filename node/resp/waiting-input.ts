@@ -1,0 +1,32 @@
+/**
+ * Input in and behind a command that waits can stay for ever. Its client can even have gone, because a paused
+ * socket doesn't show that. So this input must not keep all the room that other commands need.
+ */
+import { serverLimits } from '../runtime/limits.ts';
+import type { RespConnection } from './resp-connection.ts';
+import type { ConnectionContext } from './resp-context.ts';
+
+/** If room was missing since the last call, disconnects the waiting clients with the most input. Called at every tick. */
+export function cutOffWaitingInput(
+  { allowance, statistics, waiting }: ConnectionContext,
+  connections: ReadonlyMap<number, RespConnection>,
+): void {
+  for (const { place, bytesMax } of allowance.takeShortages()) {
+    const waiters = [...connections.values()].filter(
+      ({ client, held }) =>
+        held.place === place &&
+        held.roomBytes > serverLimits.waitingShortBytes &&
+        (waiting.isAsleep(client.waiting) || (client.isDelayed && !client.isPaused)),
+    );
+    let bytes = 0;
+    for (const waiter of waiters.sort((a, b) => a.held.roomBytes - b.held.roomBytes)) {
+      bytes += waiter.held.roomBytes;
+      if (bytes <= bytesMax * serverLimits.waitingInputShare) continue;
+      statistics.add('overloads', 1);
+      if (waiter.closingSinceMs === 0) {
+        waiter.fail('BUSY too many commands are waiting, try again later');
+      }
+      waiter.held.free();
+    }
+  }
+}
