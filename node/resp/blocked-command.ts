@@ -23,6 +23,11 @@ export class BlockedCommand implements WaitingClient {
     this.#owner = owner;
   }
 
+  /** An attempt also copies the input behind the command. */
+  get commandBytes(): number {
+    return this.#owner.heldBytes;
+  }
+
   /** The engine has found no elements, and describes in its result what the command waits for. */
   wait({ address, length, offset, outputEnd, needed }: ExecuteResult): void {
     const { clock, engine, waiting } = this.#context;

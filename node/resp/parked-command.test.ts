@@ -35,6 +35,7 @@ function waitBehindBatch(
     totals: { sum: () => 0 },
   } as unknown as ConnectionContext;
   const command: ParkedCommand = new ParkedCommand(context, {
+    heldBytes: 0,
     retryParked: () => {
       nowMs += retry?.turnMs ?? 0;
       command.park(0, retry?.reason ?? ParkReason.Frozen);

@@ -17,6 +17,8 @@ const parkErrors: Readonly<Record<ShardReason, string>> = {
 };
 
 export interface ParkedOwner {
+  /** Bytes of the parked command, and of the input behind it. */
+  readonly heldBytes: number;
   /** The shard may be available: execute the command again. */
   retryParked(): void;
   /** Another command takes the place of the parked one. Returns false if there is no room for it. */

@@ -4,7 +4,7 @@
  * counts arrivals of all threads, and those that a leader replicates to this node.
  *
  * A client can also wait for a shard that another node leads, or whose leader changes. So each command also runs
- * again from time to time.
+ * again from time to time. Long commands take turns, because thousands of them would keep the thread busy.
  */
 import { ArrivalWake } from '../engine/arrival-wake.ts';
 import type { Engine } from '../engine/types.ts';
@@ -21,6 +21,8 @@ export interface WaitingClient {
   readonly seen: number;
   /** When the client stops waiting, monotonic milliseconds. */
   readonly untilMs: number;
+  /** Bytes that each attempt reads. */
+  readonly commandBytes: number;
   /** Runs the command again. Then call `wait` or `remove`. */
   retry(): void;
   /** Replies with an error, or with the null of a time-out, and stops waiting. */
@@ -40,6 +42,10 @@ export class WaitingClients {
    * connection has at most one entry, so their number is limited.
    */
   readonly #retryMs = new Map<WaitingClient, number>();
+  /** Long commands that wait for their turn to run again, oldest first. */
+  readonly #due = new Set<WaitingClient>();
+  /** When the next one of them may run, monotonic milliseconds. */
+  #nextTurnMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
   readonly #wake: ArrivalWake;
 
@@ -59,6 +65,7 @@ export class WaitingClients {
 
   remove(who: WaitingClient): void {
     if (!this.#retryMs.delete(who)) return;
+    this.#due.delete(who);
     this.#context.statistics.set('blockedClients', this.#retryMs.size);
     if (this.#retryMs.size > 0) return;
     clearInterval(this.#timer);
@@ -86,20 +93,40 @@ export class WaitingClients {
   retry(who: WaitingClient): void {
     if (!this.isAsleep(who)) return;
     this.#retryMs.set(who, Number.POSITIVE_INFINITY);
+    this.#due.delete(who);
     who.retry();
   }
 
   #check(): void {
     const { clock, engine } = this.#context;
     const nowMs = clock.monotonicMs();
+    this.#retryDue(nowMs);
     for (const [who, retryMs] of this.#retryMs) {
       if (retryMs === Number.POSITIVE_INFINITY) continue;
       if (nowMs >= who.untilMs) {
         who.end();
       } else if (nowMs >= retryMs || engine.arrivals(who.slot) !== who.seen) {
-        this.retry(who);
+        const isShort = who.commandBytes <= serverLimits.waitingShortBytes;
+        if (isShort || this.#takeTurn(who, nowMs)) this.retry(who);
+        else this.#due.add(who);
       }
     }
     if (this.#retryMs.size > 0) this.#wake.listen();
+  }
+
+  #retryDue(nowMs: number): void {
+    for (const who of this.#due) {
+      if (!this.#takeTurn(who, nowMs)) return;
+      this.retry(who);
+    }
+  }
+
+  /** Returns false if long commands have used up their rate. */
+  #takeTurn(who: WaitingClient, nowMs: number): boolean {
+    if (nowMs <= this.#nextTurnMs) return false;
+    const { longRetryBytesMax, longRetryBytesPerMs } = serverLimits;
+    const startMs = Math.max(this.#nextTurnMs, nowMs - longRetryBytesMax / longRetryBytesPerMs);
+    this.#nextTurnMs = startMs + who.commandBytes / longRetryBytesPerMs;
+    return true;
   }
 }

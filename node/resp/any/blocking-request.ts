@@ -102,6 +102,10 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     return this.#options.memory.command;
   }
 
+  get commandBytes(): number {
+    return this.commands.length;
+  }
+
   get isGone(): boolean {
     const { owner } = this.#options.runner;
     return owner.isClosed || owner.closingSinceMs !== 0;
