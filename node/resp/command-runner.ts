@@ -91,6 +91,17 @@ export class CommandRunner {
     this.#waiting = new BlockedCommand(context, client, owner);
   }
 
+  /** Whether a command can have taken effect, and the runner has not passed on its whole reply. */
+  get owesReply(): boolean {
+    const { blocked } = this;
+    return blocked === 'sending' || (blocked === 'waiting' && !this.isAsleep);
+  }
+
+  /** Whether the next command waits for elements or for the end of a pause, and has had no effect. */
+  get isAsleep(): boolean {
+    return this.#client.isDelayed || this.#context.waiting.isAsleep(this.#client.waiting);
+  }
+
   /** Whether too many messages wait for delivery, and the commands of this client can add more. */
   get #mustWaitForMessages(): boolean {
     const { notifications, pubsub } = this.#context;

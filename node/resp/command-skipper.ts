@@ -1,12 +1,19 @@
 /**
  * Skips a command that has no room in memory. The client gets an error for this one command, and
- * its connection stays open. The skipper receives the command from its first byte, in pieces of any
+ * its connection can stay open. The skipper receives the command from its first byte, in pieces of any
  * length. The engine has already validated the part of the frame that had arrived.
  */
 const star = 0x2a;
 const lineFeed = 0x0a;
+/** Enough for the first two lines and the name of any command. */
+const headBytes = 64;
+const nameInHead = /^\*[1-9]\d*\r\n\$\d+\r\n([^\r]*)/;
+/** These commands change what the next commands of their connection do. */
+const changesConnection =
+  /^(MULTI|EXEC|DISCARD|(UN)?WATCH|SELECT|AUTH|HELLO|RESET|QUIT|CLIENT|READ(ONLY|WRITE)|[PS]?UNSUBSCRIBE)$/i;
 
 export class CommandSkipper {
+  #head = '';
   /**
    * Number of arguments that are not complete; undefined: the first line of the command is not
    * complete.
@@ -25,10 +32,17 @@ export class CommandSkipper {
     return first === star;
   }
 
+  /** Whether the next commands mean the same without this one. Valid when the command is over. */
+  get isIndependent(): boolean {
+    const name = nameInHead.exec(this.#head)?.[1];
+    return name !== undefined && !changesConnection.test(name);
+  }
+
   /**
    * Returns how many of these bytes belong to the command, and whether the command ends with them.
    */
   skip(bytes: Uint8Array): { readonly length: number; readonly isOver: boolean } {
+    this.#head += String.fromCharCode(...bytes.subarray(0, headBytes - this.#head.length));
     let at = 0;
     while (at < bytes.length) {
       if (this.#missing > 0) {

@@ -58,6 +58,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   #roomless: RoomlessCommand | undefined;
   /** The client has closed its side: no more input arrives. */
   #ended = false;
+  /** Input was dropped, so all later input is dropped too. The connection ends with an error. */
+  #isOverloaded = false;
   /**
    * When the last reply was written, monotonic milliseconds; 0: not yet. From then on input is
    * discarded until the client closes.
@@ -116,7 +118,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   received(chunk: Uint8Array): void {
     const { clock, intake, statistics } = this.#context;
-    if (this.#closingSinceMs !== 0) return;
+    if (this.#closingSinceMs !== 0 || this.#isOverloaded) return;
     statistics.addInputBytes(chunk.length);
     if (this.taken) intake.runChunks();
     if (this.#held.length === 0 && this.runs && intake.takeChunk(this, chunk)) return;
@@ -149,6 +151,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   /** `cuts`: how often the chunk was divided. `needed` is only a minimum, so this could happen for each byte. */
   #handleInput(chunk: Uint8Array, cuts = 0): void {
+    if (this.#isOverloaded || this.#closingSinceMs !== 0 || this.#closed) return;
     const { engine, received } = this.#context;
     const held = this.#held;
     const total = held.length + chunk.length;
@@ -198,7 +201,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       if (held.length > 0 && (isPaused || this.#begunMs === 0)) {
         this.#begunMs = this.#context.clock.monotonicMs();
       }
-    } else if (!client.isDelayed && !this.#context.waiting.isAsleep(client.waiting)) return;
+    } else if (!this.#runner.isAsleep) return;
     // A command that waits must notice the end of its client. Otherwise it takes an element for nobody, or waits for ever.
     if (this.#ended) this.finish();
     else if (isPaused && (runs || client.readsWhileWaiting(held.length))) this.#socket.resume();
@@ -227,8 +230,11 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       commands += this.#guard.run(base + at, end - at, nowMs, monotonicMs, true);
       at += runner.consumed;
     }
-    const kept = this.#keep(base, at, end, fromHeld);
-    if (runner.blocked === 'later') {
+    // The next connection overwrites the input window, so the rest must be stored.
+    if (this.#closingSinceMs !== 0) this.#held.free();
+    else if (fromHeld) this.#held.drop(at);
+    else if (at < end) this.#hold(this.#context.engine.view(base + at, end - at));
+    if (runner.blocked === 'later' && this.#closingSinceMs === 0) {
       // There may be no room for more input, and stored commands can no longer be refused.
       this.#socket.pause();
     }
@@ -238,27 +244,11 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       uncommitted.commands += commands;
       return 0;
     }
-    if (kept && runner.blocked === 'sending') this.sendLongValue();
+    if (runner.blocked === 'sending') this.sendLongValue();
     return commands;
   }
 
-  /**
-   * Stores bytes [at, end), because the next connection overwrites the input window. Returns false
-   * if there is no room.
-   */
-  #keep(base: number, at: number, end: number, fromHeld: boolean): boolean {
-    if (this.#closingSinceMs !== 0) {
-      this.#held.free();
-      return true;
-    }
-    if (fromHeld) {
-      this.#held.drop(at);
-      return true;
-    }
-    if (at === end) return true;
-    return this.#hold(this.#context.engine.view(base + at, end - at));
-  }
-
+  /** Stores input. Returns false if there is no room. */
   #hold(bytes: Uint8Array): boolean {
     const { allowance, clock, statistics } = this.#context;
     const held = this.#held;
@@ -278,7 +268,9 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       ? RoomlessCommand.begin({ allowance, held, bytes, nowMs: clock.monotonicMs() })
       : undefined;
     if (command === undefined) {
-      this.fail('BUSY too many commands are waiting, try again later');
+      this.#isOverloaded = true;
+      this.#ended = true;
+      if (!this.#runner.owesReply) this.finish();
     } else {
       this.#roomless = command;
       this.#continueRoomless(command);
@@ -330,7 +322,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   #endRoomless(command: RoomlessCommand, rest: Uint8Array): void {
     this.#roomless = undefined;
     this.#runner.refuseSkipped(command.error);
-    if (rest.length > 0) this.#handleInput(rest);
+    if (command.endsConnection) this.finish();
+    else if (rest.length > 0) this.#handleInput(rest);
   }
 
   #feedRoomless(command: RoomlessCommand, chunk: Uint8Array): void {
@@ -449,6 +442,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   /** Sends an error and closes the connection, because the rest of the input can't be parsed. */
   fail(error: string): void {
+    this.#isOverloaded = false;
     this.#output.emitError(error);
     this.finish();
   }
@@ -462,6 +456,10 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       uncommitted.last = true;
       return;
     }
+    // The client takes the error for the reply to its next command, and for a promise that it has not run.
+    if (this.#isOverloaded && !this.#runner.owesReply && !this.#output.isInReply) {
+      this.#output.emitError('BUSY too many commands are waiting, try again later');
+    }
     this.#closingSinceMs = this.#context.clock.monotonicMs();
     this.#context.closing.add(this);
     this.#output.endOutput();
@@ -472,8 +470,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** Closes the connection as soon as it has no command in progress. Called during shutdown. */
   closeWhenIdle(): void {
     if (this.taken) this.#context.intake.runChunks();
-    const { isDelayed, waiting } = this.client;
-    if (this.runs || isDelayed || this.#context.waiting.isAsleep(waiting)) this.finish();
+    if (this.runs || this.#runner.isAsleep) this.finish();
     else this.#ended = true;
   }
 

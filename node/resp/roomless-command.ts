@@ -1,7 +1,7 @@
 /**
  * An incomplete command that has no room in memory. It waits until other commands release some. If
  * that takes too long, or if data uses the whole memory, the rest of the command is skipped and its
- * client gets an error. The connection then continues with the next command.
+ * client gets an error. The connection then continues with the next command, unless that can depend on this one.
  */
 
 import { serverLimits } from '../runtime/limits.ts';
@@ -66,6 +66,11 @@ export class RoomlessCommand {
    */
   get behind(): Uint8Array | undefined {
     return this.#behind;
+  }
+
+  /** Whether the next commands must not run, now that this one is skipped. */
+  get endsConnection(): boolean {
+    return this.#skipper?.isIndependent === false;
   }
 
   /** The error that the client gets when the command is over. */
