@@ -87,9 +87,9 @@ export const limits = {
   entriesBeyondBudget: 1 / 8,
   /**
    * The same for parts of snapshots. A new node must be able to store the data of nodes that are
-   * full.
+   * full, so this exceeds `bookkeepingBeyondBudget`. From 1/16 on, removals would find no memory.
    */
-  cutsBeyondBudget: 1 / 32,
+  cutsBeyondBudget: 3 / 64,
   /**
    * Share of the budget that a nearly full node loads before it waits for compression again. Higher: a full cache
    * evicts more. Lower: more walks through all values.

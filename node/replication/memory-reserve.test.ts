@@ -36,6 +36,14 @@ describe('memory for unapplied entries', () => {
     expect(reserveOf({ budget: 100 * mebibyte, used: 104 * mebibyte }).freeBytes).to.equal(0);
   });
 
+  it('has room for the snapshots of nodes whose data has grown into the reserve', () => {
+    const budget = 128 * mebibyte;
+    const cut = new Uint8Array(mebibyte);
+    const used = budget * (1 + limits.bookkeepingBeyondBudget);
+    expect(reserveOf({ budget, used }).fitsCut(cut)).to.equal(true);
+    expect(reserveOf({ budget, used: used + 2 * mebibyte }).fitsCut(cut)).to.equal(false);
+  });
+
   it('always has room for deletions', () => {
     const reserve = reserveOf({ budget: 100 * mebibyte, used: 200 * mebibyte });
     expect(reserve.fits(limits.smallBatchBytes)).to.equal(true);

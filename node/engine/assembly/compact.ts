@@ -16,6 +16,7 @@ import { Header, header, Thread, threadAt, UNIT_BITS, UNIT_BYTES } from './arena
 import { mustReturnReserve } from './compression/borrowed-memory';
 import { needsFreeUnits } from './eviction/memory-need';
 import { countRun, flushMagazines } from './memory/allocator';
+import { isGrowthStopped } from './memory/growth';
 import {
   FREE,
   findRun,
@@ -135,7 +136,7 @@ function indexBytes(): i64 {
  */
 function isWasteful(): bool {
   const arena = header();
-  if (mustReturnReserve()) return wastedUnits() > arena.budgetUnits >> 6;
+  if (mustReturnReserve() || isGrowthStopped()) return wastedUnits() > arena.budgetUnits >> 6;
   const isShort = arena.usedUnits > arena.budgetUnits - (arena.budgetUnits >> 2);
   const most = isShort ? arena.budgetUnits >> 4 : max(arena.usedUnits >> 3, arena.budgetUnits >> 6);
   return wastedUnits() > most || needsFreeUnits();

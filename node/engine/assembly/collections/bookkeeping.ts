@@ -17,13 +17,12 @@ import {
   CMD_ZREMRANGEBYSCORE,
 } from '../generated/constants';
 import { Thread } from '../arena-layout';
-import { followersHaveReserve } from '../gate';
-import { hasRoomForBookkeeping } from '../memory/runs';
+import { mayGrowIntoReserve } from '../memory/growth';
 import { Shard } from '../twin/shard';
 
 /** Whether the current command can store a longer page of `bytes` bytes while memory is short. */
 export function fitsAsBookkeeping(thread: Thread, shard: usize, bytes: u32): bool {
-  return isBookkeeping(thread.command) && followersHaveReserve(changetype<Shard>(shard)) && hasRoomForBookkeeping(bytes);
+  return isBookkeeping(thread.command) && mayGrowIntoReserve(changetype<Shard>(shard), bytes);
 }
 
 function isBookkeeping(command: i32): bool {

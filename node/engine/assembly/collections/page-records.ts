@@ -14,8 +14,8 @@
  */
 import { PAGE_BYTES_MAX, REWRITTEN_BYTES_MAX } from '../generated/constants';
 import { collectionMemory, header, REFUSED_PAGE, REFUSED_PAGES, Thread } from '../arena-layout';
-import { mayTakeMemory } from '../gate';
 import { copyBytes } from '../memory/bytes';
+import { admitOrdinary } from '../memory/growth';
 import { hashKey } from '../memory/hash';
 import { INTERNAL_LENGTH } from '../memory/key-length';
 import { mayPassBudget } from '../memory/runs';
@@ -280,7 +280,7 @@ export function storePageRecord(collection: usize, record: usize, must: bool): b
   setType(record, TYPE_PAGE);
   setVersion(record, sequence);
   // The record of cut trees has at most 512 bytes, and storing it must not fail.
-  const admitted = (state.page == CUT_TREES || fitsBatch(thread, record)) && (must || mayTakeMemory(shard));
+  const admitted = (state.page == CUT_TREES || fitsBatch(thread, record)) && (must || admitOrdinary(shard, before, record));
   state.slotEntries = NOTHING;
   if (admitted && changeReference(thread, shard, cell, state.hash, before, record, sequence, must, state.slot)) {
     return true;

@@ -25,8 +25,8 @@ import { copyPages } from '../collections/copy-pages';
 import { moveOwner } from '../collections/expire-pages';
 import { widthOf } from '../collections/page';
 import { collectionAt } from '../collections/page-records';
-import { followersHaveReserve } from '../gate';
 import { equalBytes } from '../memory/bytes';
+import { mayGrowIntoReserve } from '../memory/growth';
 import { hashKey } from '../memory/hash';
 import { keyBytesOf } from '../memory/key-length';
 import { mayPassBudget } from '../memory/runs';
@@ -36,10 +36,10 @@ import { Cell, shardOfCell, sideOf } from '../twin/cell';
 import {
   blobOf,
   expiryOrNone,
-  footprint,
   FORM_POINTER,
   formOf,
   isExpired,
+  ownBytes,
   recordLike,
   recordOfBytes,
   valueLength,
@@ -107,9 +107,10 @@ export function rename(thread: Thread, onlyNew: bool): i32 {
     const record = recordIn(slot);
     const sequence = shard.sequence + 1;
     const entries = shard.logEntries;
-    // As in Redis, this can exceed the budget, because the old key is removed. A longer name also needs room on followers.
+    // As in Redis, this can exceed the budget, because the old key is removed. A long value is shared.
     const grows = keyBytesOf(argumentLength(thread, 2)) > keyBytesOf(argumentLength(thread, 1));
-    const must = mayPassBudget(footprint(record)) && (!grows || followersHaveReserve(shard));
+    const bytes = ownBytes(record);
+    const must = grows ? mayGrowIntoReserve(shard, bytes) : mayPassBudget(bytes);
     const renamed = recordLike(thread, argumentAt(thread, 2), argumentLength(thread, 2), record, expiryOrNone(record), must);
     if (!storeTarget(thread, shard, cell, renamed, sequence, must)) return failOutOfMemory(thread);
     // The new key can have moved the old one in its table.

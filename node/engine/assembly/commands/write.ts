@@ -5,14 +5,16 @@
 import { INLINE_VALUE_BYTES_MAX } from '../generated/constants';
 import { leaveHead } from '../collections/purge';
 import { keepUses } from '../eviction/access-bits';
-import { followersHaveReserve, mayTakeMemory } from '../gate';
 import { header, joinScratch, KIND_RECORDS, textScratch, Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
+import { grossBytes } from '../memory/classes';
+import { admitOrdinary, mayGrowIntoReserve } from '../memory/growth';
 import { hashKey } from '../memory/hash';
-import { hasRoomForBookkeeping, mayPassBudget } from '../memory/runs';
+import { mayPassBudget } from '../memory/runs';
 import { isInteger, parsedInteger, writeInteger } from '../resp/numbers';
 import {
   dropBlob,
+  expires,
   expiryOrNone,
   footprint,
   FORM_INTEGER,
@@ -59,7 +61,7 @@ export function storeRecord(
   const before: usize = slot == 0 ? 0 : recordIn(slot);
   setVersion(record, sequence);
   keepUses(thread, before, record);
-  const admitted = (must || mayTakeMemory(shard)) && admitFormat(thread, record);
+  const admitted = (must || admitOrdinary(shard, before, record)) && admitFormat(thread, record);
   const arrives = isCollection(record) && appears(thread, before, record);
   if (admitted && changeReference(thread, shard, cell, hash, before, record, sequence, must, slot)) {
     if (arrives) countArrival(cell);
@@ -129,7 +131,7 @@ export function putShorter(
   // Replacing a compressed value needs memory, which never returns if the new one can't be compressed.
   // So it gets the same part of the reserve as bookkeeping, and leaves room for the input of clients.
   const isPacked = formOf(before) == FORM_PACKED;
-  const mayGrow = isPacked && followersHaveReserve(shard) && hasRoomForBookkeeping(bytes);
+  const mayGrow = isPacked && mayGrowIntoReserve(shard, bytes);
   // Refuse before allocating, because the next ordinary write would get the freed memory.
   if (isPacked && !mayGrow && valueFieldOf(before) + bytes > before + ownBytes(before)) return false;
   const record = makeValue(thread, key, length, value, bytes, expiryMs, true);
@@ -212,7 +214,7 @@ export function putNothing(
 
 /**
  * Gives the record at `slot` another expiry (-1: none). As in Redis, this can exceed the budget.
- * But there is a limit, because an expiry makes each record 8 bytes longer.
+ * But there is a limit, because the first expiry makes a record 8 bytes longer.
  */
 export function putExpiry(
   thread: Thread,
@@ -223,8 +225,12 @@ export function putExpiry(
   expiryMs: i64,
   sequence: u64,
 ): bool {
-  const must = expiryMs < 0 || mayPassBudget(footprint(recordIn(slot)));
-  const record = recordWithExpiry(thread, recordIn(slot), expiryMs, must);
+  const before = recordIn(slot);
+  const bytes = ownBytes(before);
+  // A compressed record can have another size on followers, so its unused bytes don't count.
+  const grows = !expires(before) && (formOf(before) == FORM_PACKED || bytes + 8 > grossBytes(bytes));
+  const must = expiryMs < 0 || (grows ? mayGrowIntoReserve(shard, bytes) : mayPassBudget(bytes));
+  const record = recordWithExpiry(thread, before, expiryMs, must);
   return record != 0 && storeRecord(thread, shard, cell, hash, slot, record, sequence, must);
 }
 

@@ -182,10 +182,17 @@ export function mayUseReserve(bytes: u32): bool {
   return longestRun() > units && isSpare(units, 1);
 }
 
-/** The same for collections/bookkeeping.ts. It gets only the first quarter, so that removals can still copy their pages. */
+/** The same for data that grows (growth.ts). It gets only the first quarter, so that removals can still copy their pages. */
 export function hasRoomForBookkeeping(bytes: u32): bool {
   const units = bytes >> UNIT_BITS;
   return longestRun() > units && isSpare(units, 3);
+}
+
+/** Whether more than the first quarter of the reserve is in use. */
+// @ts-ignore: decorator
+@inline
+export function isPastFirstQuarter(): bool {
+  return header().usedUnits > header().budgetUnits && !isSpare(0, 3);
 }
 
 function isSpare(units: u32, keptQuarters: u32): bool {
