@@ -105,7 +105,7 @@ export class RespServer {
       intake: new Intake({ engine, clock, outbox, statistics, turn }),
       received: new ReceivedInput(engine),
       parking: new Parking({ engine, clock, statistics, turn }),
-      waiting: new WaitingClients({ engine, clock, statistics }),
+      waiting: new WaitingClients({ engine, clock, statistics, time }),
       pause: new ClientPause(clock),
       scripts: services.scripts,
       batches,

@@ -10,9 +10,11 @@ const { elementCheckMs, elementRetryMs, longRetryBytesMax } = serverLimits;
 describe('clients that wait for elements', () => {
   it('repeat long commands in turns, and short ones at once', async () => {
     let nowMs = 0;
+    let isBusy = false;
     const waiting = new WaitingClients({
       engine: makeHarness().engine,
       clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+      time: { runLater: (task) => isBusy || task() },
       statistics: { set: () => {} },
     });
     const retried: number[] = [];
@@ -36,5 +38,8 @@ describe('clients that wait for elements', () => {
     expect(await nextRetries()).to.deep.equal([0, 4]);
     waiting.remove(clients[2] as WaitingClient);
     for (const long of [1, 3, 0]) expect(await nextRetries()).to.deep.equal([long, 4]);
+    isBusy = true;
+    expect(await nextRetries()).to.deep.equal([1, 4]);
+    expect(await nextRetries()).to.deep.equal([4]);
   });
 });

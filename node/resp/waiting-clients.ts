@@ -8,6 +8,7 @@
  */
 import { ArrivalWake } from '../engine/arrival-wake.ts';
 import type { Engine } from '../engine/types.ts';
+import type { ClientTime } from '../runtime/client-time.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
@@ -32,6 +33,7 @@ export interface WaitingClient {
 export interface WaitingContext {
   readonly engine: Pick<Engine, 'arrivals' | 'arena'>;
   readonly clock: Clock;
+  readonly time: Pick<ClientTime, 'runLater'>;
   readonly statistics: Pick<ThreadStatistics, 'set'>;
 }
 
@@ -46,6 +48,8 @@ export class WaitingClients {
   readonly #due = new Set<WaitingClient>();
   /** When the next one of them may run, monotonic milliseconds. */
   #nextTurnMs = Number.NEGATIVE_INFINITY;
+  /** Their last attempts can still wait for the thread. More of them would pile up in front of other clients. */
+  #hasBacklog = false;
   #timer: NodeJS.Timeout | undefined;
   readonly #wake: ArrivalWake;
 
@@ -100,6 +104,7 @@ export class WaitingClients {
   #check(): void {
     const { clock, engine } = this.#context;
     const nowMs = clock.monotonicMs();
+    const turnMs = this.#nextTurnMs;
     this.#retryDue(nowMs);
     for (const [who, retryMs] of this.#retryMs) {
       if (retryMs === Number.POSITIVE_INFINITY) continue;
@@ -111,7 +116,15 @@ export class WaitingClients {
         else this.#due.add(who);
       }
     }
+    if (this.#nextTurnMs !== turnMs) this.#awaitBacklog();
     if (this.#retryMs.size > 0) this.#wake.listen();
+  }
+
+  #awaitBacklog(): void {
+    this.#hasBacklog = true;
+    this.#context.time.runLater(() => {
+      this.#hasBacklog = false;
+    });
   }
 
   #retryDue(nowMs: number): void {
@@ -123,7 +136,7 @@ export class WaitingClients {
 
   /** Returns false if long commands have used up their rate. */
   #takeTurn(who: WaitingClient, nowMs: number): boolean {
-    if (nowMs <= this.#nextTurnMs) return false;
+    if (this.#hasBacklog || nowMs <= this.#nextTurnMs) return false;
     const { longRetryBytesMax, longRetryBytesPerMs } = serverLimits;
     const startMs = Math.max(this.#nextTurnMs, nowMs - longRetryBytesMax / longRetryBytesPerMs);
     this.#nextTurnMs = startMs + who.commandBytes / longRetryBytesPerMs;

@@ -324,10 +324,10 @@ export const serverLimits = {
   elementRetryMs: 500,
   /**
    * How fast a thread repeats waiting commands above `waitingShortBytes`, and how many of their bytes at once. With short keys,
-   * a KiB takes about 20 µs. More: idle clients keep the thread busy. Less: they get their elements later.
+   * a KiB takes 20 to 70 µs. More: idle clients keep the thread busy. Less: they get their elements later.
    */
   longRetryBytesPerMs: 8 * kibibyte,
-  longRetryBytesMax: 256 * kibibyte,
+  longRetryBytesMax: 64 * kibibyte,
   /** The part of its key that a waiting client keeps, to find rivals. Keys with the same beginning cause needless attempts. */
   queueNameBytesMax: 128,
   /**

@@ -73,6 +73,8 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   readonly #options: BlockingOptions;
   /** The router has the command, and calls `onReplies` later. */
   #isSent = false;
+  /** The revision of the rights that permit the command. A check costs more than an attempt. */
+  #checkedRights: number;
 
   constructor(options: BlockingOptions) {
     const { client, context } = options.runner;
@@ -80,6 +82,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     this.protocol = client.protocol;
     this.database = client.database;
     this.queue = options.queue;
+    this.#checkedRights = client.user.revision;
     // The leader refuses invalid numbers.
     const { timeoutMs } = options;
     this.untilMs =
@@ -170,7 +173,11 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
 
   retry(): void {
     if (this.isGone) return;
-    const error = findLostRights(this.#options.runner.client, this.commands);
+    const { client } = this.#options.runner;
+    const { revision } = client.user;
+    const error =
+      revision === this.#checkedRights ? undefined : findLostRights(client, this.commands);
+    this.#checkedRights = revision;
     if (error === undefined) this.#send();
     else this.end(error);
   }
