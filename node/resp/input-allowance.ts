@@ -95,11 +95,18 @@ export class InputAllowance {
     return true;
   }
 
-  /** Returns the places where `takeBytes` has found no room since the last call. */
+  /**
+   * Returns the places where `takeBytes` has found no room since the last call. `bytesMax`: the room that
+   * transactions leave there for incomplete commands.
+   */
   takeShortages(): { readonly place: Place; readonly bytesMax: number }[] {
     const places = [...this.#shortages];
     this.#shortages.clear();
-    return places.map((place) => ({ place, bytesMax: this.#bytesMax[place] }));
+    const share = 1 - serverLimits.wholeInputShare;
+    return places.map((place) => ({
+      place,
+      bytesMax: this.#bytesMax[place] * share - (place === 'heap' ? this.#queued.heap : 0),
+    }));
   }
 
   endExemption(input: GrowingInput): void {

@@ -106,6 +106,22 @@ describe('the memory of commands that wait', () => {
 });
 
 describe('input behind commands that wait', () => {
+  it('leaves room for incomplete commands beside the memory of transactions', async () => {
+    const bounds = { ...small.bounds, inputBytes: 2 ** 16 };
+    await using served = await serveAny(1, { shards: 1, bounds });
+    await using stack = new AsyncDisposableStack();
+    const { statistics } = served.nodes[0] ?? expect.fail('no node');
+    const connect = async () => stack.use(await RawClient.connect(served.ports[0] ?? 0));
+    for (let count = 1; count <= 6; count++) {
+      const waiter = await connect();
+      if (count <= 2) waiter.command('BLPOP', key, '0');
+      else waiter.send(`BLPOP k 0\r\n${'PING\r\n'.repeat(1000)}`);
+      await until(() => statistics.sum('blockedClients') === count);
+    }
+    (await connect()).send('*2\r\n$3\r\nGET\r\n');
+    await until(() => statistics.sum('heldLocalBytes') < 0.7 * bounds.inputBytes);
+  });
+
   for (const name of ['direct', 'any']) {
     it(`gives way to other clients on the port ${name}`, async () => {
       const bounds = { ...small.bounds, inputBytes: 2 ** 16 };

@@ -313,8 +313,8 @@ export const serverLimits = {
   waitingInputBytesMax: 4 * kibibyte,
   /** The copy of a waiting command up to this length is a part of `connectionBytes`, so it always has room. */
   waitingShortBytes: 512,
-  /** The part of the room for input that waiting clients keep if others find none. Smaller: more lose their connections. */
-  waitingInputShare: 1 / 2,
+  /** The part of the room for incomplete commands that waiting clients keep if others find none. Smaller: more lose their connections. */
+  waitingInputShare: 2 / 3,
   /**
    * How often a thread checks the time-outs of clients that wait for elements. An arrival wakes the thread earlier. A check
    * takes about 1 µs.
