@@ -7,39 +7,62 @@ import { type WaitingClient, WaitingClients } from './waiting-clients.ts';
 
 const { elementCheckMs, elementRetryMs, longRetryBytesMax } = serverLimits;
 
-describe('clients that wait for elements', () => {
-  it('repeat long commands in turns, and short ones at once', async () => {
-    let nowMs = 0;
-    let isBusy = false;
-    const waiting = new WaitingClients({
-      engine: makeHarness().engine,
-      clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
-      time: { runLater: (task) => isBusy || task() },
-      statistics: { set: () => {} },
-    });
-    const retried: number[] = [];
-    using stack = new DisposableStack();
-    const clients = [...Array(4).fill(longRetryBytesMax), 20].map((commandBytes, index) => {
-      const client: WaitingClient = {
-        ...{ slot: 0, seen: 0, untilMs: Number.POSITIVE_INFINITY, commandBytes, end: () => {} },
-        retry: () => {
-          retried.push(index);
-          waiting.wait(client);
-        },
-      };
-      waiting.wait(client);
-      return stack.adopt(client, () => waiting.remove(client));
-    });
-    const nextRetries = async (): Promise<number[]> => {
-      nowMs += elementRetryMs;
-      while (retried.length === 0) await delay(elementCheckMs);
-      return retried.splice(0);
+/** The clients `a`, `b` and `c` have long commands. No attempt finds elements. */
+function makeWaiters({ untilMs = Number.POSITIVE_INFINITY, isBusy = false } = {}) {
+  let nowMs = 0;
+  const waiting = new WaitingClients({
+    engine: makeHarness().engine,
+    clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+    time: { runLater: (task) => isBusy || task() },
+    statistics: { set: () => {} },
+  });
+  const events: string[] = [];
+  const clients = ['a', 'b', 'c', 'short'].map((name) => {
+    const client: WaitingClient = {
+      ...{ slot: 0, seen: 0, untilMs, commandBytes: name === 'short' ? 20 : longRetryBytesMax },
+      retry: () => {
+        events.push(name);
+        waiting.wait(client);
+      },
+      end: () => {
+        events.push(`end ${name}`);
+        waiting.remove(client);
+      },
     };
-    expect(await nextRetries()).to.deep.equal([0, 4]);
-    waiting.remove(clients[2] as WaitingClient);
-    for (const long of [1, 3, 0]) expect(await nextRetries()).to.deep.equal([long, 4]);
-    isBusy = true;
-    expect(await nextRetries()).to.deep.equal([1, 4]);
-    expect(await nextRetries()).to.deep.equal([4]);
+    waiting.wait(client);
+    return client;
+  });
+  return {
+    clients,
+    expectRounds: async (...rounds: readonly string[]): Promise<void> => {
+      for (const round of rounds) {
+        events.length = 0;
+        nowMs += elementRetryMs;
+        while (events.length === 0) await delay(elementCheckMs);
+        expect(events.join(', ')).to.equal(round);
+      }
+    },
+    [Symbol.dispose]: () => {
+      for (const client of clients) waiting.remove(client);
+    },
+  };
+}
+
+describe('long commands that wait for elements', () => {
+  it('take turns, and delay no short ones', async () => {
+    using waiters = makeWaiters();
+    await waiters.expectRounds('a, short');
+    waiters.clients[1]?.end();
+    await waiters.expectRounds('c, short', 'a, short', 'c, short');
+  });
+
+  it('get no turn while earlier attempts wait for the thread', async () => {
+    using waiters = makeWaiters({ isBusy: true });
+    await waiters.expectRounds('a, short', 'short');
+  });
+
+  it('have their turn before they time out', async () => {
+    using waiters = makeWaiters({ untilMs: 2 * elementRetryMs });
+    await waiters.expectRounds('a, short', 'b, end a, end b, end short', 'c, end c');
   });
 });

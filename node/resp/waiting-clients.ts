@@ -109,7 +109,8 @@ export class WaitingClients {
     for (const [who, retryMs] of this.#retryMs) {
       if (retryMs === Number.POSITIVE_INFINITY) continue;
       if (nowMs >= who.untilMs) {
-        who.end();
+        // Its element can have arrived long ago. After a time-out, the next `XREAD $` would skip it.
+        if (!this.#due.has(who)) who.end();
       } else if (nowMs >= retryMs || engine.arrivals(who.slot) !== who.seen) {
         const isShort = who.commandBytes <= serverLimits.waitingShortBytes;
         if (isShort || this.#takeTurn(who, nowMs)) this.retry(who);
