@@ -25,7 +25,7 @@ import { moveReplica, type ReplicaMove } from './move-replica.ts';
 import { errorFromCall, RdbError } from './rdb-error.ts';
 import { readShard } from './read-shard.ts';
 import { Router } from './router.ts';
-import { checkTlsOptions } from './tls-settings.ts';
+import { findTlsProblem } from './tls-settings.ts';
 import { transferLeadership } from './transfer-leadership.ts';
 
 export interface ConnectOptions {
@@ -99,7 +99,10 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   if (seeds.length === 0) throw new RdbError('INVALID', 'addresses must name at least one node');
   const timeoutMs = checkTimeout(options.timeoutMs ?? timeoutMsDefault);
   const connectTimeoutMs = checkTimeout(options.connectTimeoutMs ?? connectTimeoutMsDefault);
-  if (options.tls !== undefined) checkTlsOptions(options.tls);
+  const why = options.tls && findTlsProblem(options.tls);
+  if (why !== undefined) {
+    throw new RdbError('INVALID', `TLS needs a certificate and its key in the format PEM: ${why}`);
+  }
   options.signal?.throwIfAborted();
   const router = new Router(seeds, chooseAccess(targets, options));
   try {

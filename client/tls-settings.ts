@@ -8,15 +8,14 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import type { TlsOptions } from './login.ts';
-import { RdbError } from './rdb-error.ts';
 
-/** Throws RdbError `INVALID` if no connection could use the options. */
-export function checkTlsOptions(tls: TlsOptions): void {
+/** Returns why no connection could use the certificate and the key, or undefined if they are valid. */
+export function findTlsProblem(tls: TlsOptions): string | undefined {
   try {
     createSecureContext(secureContextOptionsOf(tls));
+    return undefined;
   } catch (error) {
-    const why = (error as Error).message;
-    throw new RdbError('INVALID', `TLS needs a certificate and its key in the format PEM: ${why}`);
+    return (error as Error).message;
   }
 }
 

@@ -2,7 +2,6 @@
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import { createSecureContext } from 'node:tls';
 import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
@@ -17,6 +16,7 @@ import { isSourceAddress, parseSourceAddress } from '../import/source-address.ts
 import type { TlsOptions } from '../login.ts';
 import type { Client } from '../rdb-client.ts';
 import { RdbError } from '../rdb-error.ts';
+import { findTlsProblem } from '../tls-settings.ts';
 import { UsageError } from './arguments.ts';
 import type { ClusterCommand, CommandContext } from './cli-command.ts';
 import { exitCodes } from './exit-codes.ts';
@@ -160,10 +160,8 @@ async function readCertificates(files: CommandContext['importFrom']): Promise<Tl
   if (!files.certificate || !files.key) throw new UsageError(`${both} must be set together`);
   const certificate = await read(files.certificate, 'RDB_IMPORT_CERTIFICATE');
   const key = await read(files.key, 'RDB_IMPORT_KEY');
-  try {
-    createSecureContext({ cert: certificate, key });
-  } catch (error) {
-    const why = (error as Error).message;
+  const why = findTlsProblem({ certificate, key });
+  if (why !== undefined) {
     throw new UsageError(`${both} must name a certificate and its key in the format PEM: ${why}`);
   }
   return { ...trust, certificate, key };

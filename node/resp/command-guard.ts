@@ -21,6 +21,7 @@ import { type Container, fits, word } from './commands/command.ts';
 import { isKey, keysOf } from './commands/command-keys.ts';
 import { serverCommands } from './commands/index.ts';
 import { isForeign, unknownCommand } from './dispatch.ts';
+import { noRoomForInput } from './input-allowance.ts';
 import { ShownCommands } from './monitor/shown-commands.ts';
 import { findOtherDatabase, namesDatabase } from './own-database.ts';
 import { sentinelChannel } from './pubsub/pubsub.ts';
@@ -137,7 +138,7 @@ export class CommandGuard {
     const hasSteps = this.#client.user.isLoggedIn || step < accessLimits.strangerStepsMax;
     const hasTime = atOnce ? step < accessLimits.stepsAtOnceMax : !runner.mustWaitForTurn();
     if (hasSteps && hasTime) return false;
-    if (atOnce) this.#options.owner.fail('BUSY too many commands are waiting, try again later');
+    if (atOnce) this.#options.owner.fail(noRoomForInput);
     else runner.waitForTurn();
     return true;
   }

@@ -3,10 +3,10 @@
  * its connection can stay open. The skipper receives the command from its first byte, in pieces of any
  * length. The engine has already validated the part of the frame that had arrived.
  */
+import { serverLimits } from '../runtime/limits.ts';
+
 const star = 0x2a;
 const lineFeed = 0x0a;
-/** Enough for the first two lines and the name of any command. */
-const headBytes = 64;
 const nameInHead = /^\*[1-9]\d*\r\n\$\d+\r\n([^\r]*)/;
 /** These commands change what the next commands of their connection do. */
 const changesConnection =
@@ -42,7 +42,8 @@ export class CommandSkipper {
    * Returns how many of these bytes belong to the command, and whether the command ends with them.
    */
   skip(bytes: Uint8Array): { readonly length: number; readonly isOver: boolean } {
-    this.#head += String.fromCharCode(...bytes.subarray(0, headBytes - this.#head.length));
+    const head = bytes.subarray(0, serverLimits.skippedHeadBytes - this.#head.length);
+    this.#head += String.fromCharCode(...head);
     let at = 0;
     while (at < bytes.length) {
       if (this.#missing > 0) {

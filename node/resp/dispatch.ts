@@ -8,7 +8,7 @@ import type { ThreadStatistics } from '../runtime/statistics.ts';
 import { type Caller, fits, type ServerCommand, shownText, word } from './commands/command.ts';
 import { serverCommands } from './commands/index.ts';
 import type { InputAllowance } from './input-allowance.ts';
-import { bytesKeptBySearch, noRoomForArguments } from './long-searches.ts';
+import { noRoomForArguments, reserveSearchArguments } from './long-searches.ts';
 import { eventTypesCommand } from './notifications/event-types-command.ts';
 import { countReceiversCommand } from './pubsub/count-receivers-command.ts';
 import type { Services } from './resp-context.ts';
@@ -67,14 +67,15 @@ export class Dispatcher {
       this.#count(row, reply);
       return undefined;
     }
-    const keptBytes = bytesKeptBySearch(name, argumentBytes);
-    if (keptBytes > 0 && !this.#allowance.takeQueued('heap', keptBytes, true)) {
+    const releaseArguments = reserveSearchArguments(this.#allowance, name, argumentBytes);
+    if (releaseArguments === undefined) {
       reply.error(noRoomForArguments);
       this.#count(row, reply);
       return undefined;
     }
     const heldBytes = command.takesAllNames ? heldBytesOfNames(called) : 0;
     if (heldBytes > 0 && !this.#allowance.takeBytes('heap', heldBytes)) {
+      releaseArguments();
       reply.error('ERR there is no room for so many names: send several commands');
       this.#count(row, reply);
       return undefined;
@@ -95,11 +96,8 @@ export class Dispatcher {
       services: this.#services,
       reply,
     });
-    if (keptBytes > 0) {
-      const release = (): void => this.#allowance.releaseQueued('heap', keptBytes);
-      if (done === undefined) release();
-      else void done.then(release);
-    }
+    if (done === undefined) releaseArguments();
+    else void done.then(releaseArguments);
     if (heldBytes > 0) {
       void Promise.resolve(done).then(() => this.#allowance.giveBack('heap', heldBytes));
     }

@@ -11,6 +11,9 @@ import { serverLimits } from '../runtime/limits.ts';
 import { recordRecentPeak } from '../runtime/recent-peak.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 
+/** The last reply of a connection whose input is dropped. */
+export const noRoomForInput = 'BUSY too many commands are waiting, try again later';
+
 /** Where the bytes of a waiting command are stored. */
 export type Place = 'heap' | 'arena';
 

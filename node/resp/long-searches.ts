@@ -3,6 +3,7 @@
  * like one that has only closed its side and still reads. So short searches always get their reply.
  */
 import { serverLimits } from '../runtime/limits.ts';
+import type { InputAllowance } from './input-allowance.ts';
 import type { RespConnection } from './resp-connection.ts';
 
 const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB']);
@@ -10,13 +11,21 @@ const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB']);
 export const noRoomForArguments =
   'BUSY the memory for commands that wait is full: try again later, or send shorter arguments';
 
+const releaseNothing = (): void => {};
+
 /**
- * Returns the heap that a command must take with `takeQueued` until it ends, because it can keep its arguments for hours.
- * CLIENT LIST can wait behind a search.
+ * Takes heap for a command that can keep its arguments for hours. CLIENT LIST can wait behind a search.
+ * Returns the function to call when the command ends, or undefined if there is no room. `name`: upper case.
  */
-export function bytesKeptBySearch(name: string, argumentBytes: number): number {
-  const isLong = argumentBytes > serverLimits.waitingShortBytes;
-  return isLong && (searches.has(name) || name === 'CLIENT') ? argumentBytes : 0;
+export function reserveSearchArguments(
+  allowance: InputAllowance,
+  name: string,
+  bytes: number,
+): (() => void) | undefined {
+  const isLong = bytes > serverLimits.waitingShortBytes;
+  if (!isLong || !(searches.has(name) || name === 'CLIENT')) return releaseNothing;
+  if (!allowance.takeQueued('heap', bytes, true)) return undefined;
+  return () => allowance.releaseQueued('heap', bytes);
 }
 
 /** Treats a long search like a command that waits, whose connection can close at once. `name`: upper case. */

@@ -24,6 +24,7 @@ import { CommandRunner, type RunnerOwner } from './command-runner.ts';
 import { ConnectionOutput } from './connection-output.ts';
 import { HeldInput } from './held-input.ts';
 import type { HeldReplies } from './held-replies.ts';
+import { noRoomForInput } from './input-allowance.ts';
 import type { ChunkSender } from './intake.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { RoomlessCommand } from './roomless-command.ts';
@@ -458,7 +459,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     }
     // The client takes the error for the reply to its next command, and for a promise that it has not run.
     if (this.#isOverloaded && !this.#runner.owesReply && !this.#output.isInReply) {
-      this.#output.emitError('BUSY too many commands are waiting, try again later');
+      this.#output.emitError(noRoomForInput);
     }
     this.#closingSinceMs = this.#context.clock.monotonicMs();
     this.#context.closing.add(this);

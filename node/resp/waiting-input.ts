@@ -2,7 +2,9 @@
  * Input in and behind a command that waits can stay for ever. Its client can even have gone, because a paused
  * socket doesn't show that. So this input must not keep all the room that other commands need.
  */
+
 import { serverLimits } from '../runtime/limits.ts';
+import { noRoomForInput } from './input-allowance.ts';
 import type { RespConnection } from './resp-connection.ts';
 import type { ConnectionContext } from './resp-context.ts';
 
@@ -24,7 +26,7 @@ export function cutOffWaitingInput(
       if (bytes <= bytesMax * serverLimits.waitingInputShare) continue;
       statistics.add('overloads', 1);
       if (waiter.closingSinceMs === 0) {
-        waiter.fail('BUSY too many commands are waiting, try again later');
+        waiter.fail(noRoomForInput);
       }
       waiter.held.free();
     }

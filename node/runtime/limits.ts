@@ -42,6 +42,8 @@ export const serverLimits = {
    * buffer grow further. More: a command with many arguments is read more often.
    */
   chunkCutsMax: 16,
+  /** The kept beginning of a skipped command: enough for the first two lines and any command name. */
+  skippedHeadBytes: 64,
   /**
    * How often the buffer of a long command grows only as far as it must. After that it doubles, if there is room. Fewer:
    * options behind a long value double it. More: a command with many arguments is copied more often.

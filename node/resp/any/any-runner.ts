@@ -11,7 +11,7 @@ import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
 import { lastCommand } from '../dispatch.ts';
 import { frameEnd } from '../frame.ts';
-import { bytesKeptBySearch, noRoomForArguments, watchSearch } from '../long-searches.ts';
+import { noRoomForArguments, reserveSearchArguments, watchSearch } from '../long-searches.ts';
 import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
@@ -133,12 +133,12 @@ export class AnyRunner extends CommandRunner implements Replier {
     const command = this.#clusterCommand();
     if (command === undefined) return undefined;
     const { allowance } = this.#options.context;
-    const keptBytes = bytesKeptBySearch(reader.row()?.name ?? '', end - start);
-    if (keptBytes > 0 && !allowance.takeQueued('heap', keptBytes, true)) {
+    const release = reserveSearchArguments(allowance, reader.row()?.name ?? '', end - start);
+    if (release === undefined) {
       this.replyNow(`-${noRoomForArguments}\r\n`);
       return { end, replied: 1 };
     }
-    this.#runClusterCommand(command, keptBytes);
+    this.#runClusterCommand(command, release);
     return { end, replied: 0 };
   }
 
@@ -227,8 +227,8 @@ export class AnyRunner extends CommandRunner implements Replier {
     return { end, replied: this.blocked === undefined ? count : 0 };
   }
 
-  #runClusterCommand(command: ClusterCommand, keptBytes: number): void {
-    const { client, context, owner } = this.#options;
+  #runClusterCommand(command: ClusterCommand, releaseArguments: () => void): void {
+    const { client, owner } = this.#options;
     const words = Array.from({ length: reader.count }, (_, index) =>
       Buffer.from(reader.argument(index)),
     );
@@ -246,7 +246,7 @@ export class AnyRunner extends CommandRunner implements Replier {
     const done = command(call);
     watchSearch(owner, word(words[0]), done);
     void done.then((replies) => {
-      context.allowance.releaseQueued('heap', keptBytes);
+      releaseArguments();
       this.#deliverOwn(replies, running);
     });
   }
