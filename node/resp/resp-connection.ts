@@ -7,7 +7,7 @@
  * | executes commands, in the engine and in JavaScript | `command-runner.ts` |
  * | a command that waits for its shard | `parked-command.ts` |
  * | replies, slow readers, writes that wait for their commit | `connection-output.ts` |
- * | bytes of incomplete and waiting commands | `held-input.ts`, `roomless-command.ts` |
+ * | bytes of incomplete and waiting commands | `held-input.ts`, `roomless-input.ts` |
  * | clients that send a command too slowly | `slow-senders.ts` |
  */
 
@@ -27,7 +27,7 @@ import type { HeldReplies } from './held-replies.ts';
 import { noRoomForInput } from './input-allowance.ts';
 import type { ChunkSender } from './intake.ts';
 import type { ConnectionContext } from './resp-context.ts';
-import { RoomlessCommand } from './roomless-command.ts';
+import { RoomlessInput } from './roomless-input.ts';
 import type { IncompleteCommand, Sender } from './slow-senders.ts';
 
 /** A new connection. */
@@ -52,11 +52,10 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   readonly #output: ConnectionOutput;
   readonly #runner: CommandRunner;
   readonly #guard: CommandGuard;
+  readonly #roomless: RoomlessInput;
   #advancing = false;
   /** When the incomplete command began to arrive, monotonic milliseconds; 0: there is none. */
   #begunMs = 0;
-  /** The incomplete command that has no room in memory. */
-  #roomless: RoomlessCommand | undefined;
   /** The client has closed its side: no more input arrives. */
   #ended = false;
   /** Input was dropped, so all later input is dropped too. The connection ends with an error. */
@@ -74,13 +73,15 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#context = context;
     this.#handle = handle;
     this.client = client;
-    this.#held = new HeldInput(context.allowance, () => !this.runs && this.#roomless === undefined);
+    this.#held = new HeldInput(context.allowance, () => !this.runs && !this.#roomless.hasCommand);
     this.#socket = openSocket(socket, this, context.sockets, context.received.buffer);
     const output = new ConnectionOutput(context, this.#socket, { client, isDirect: !router });
     this.#output = output;
     const runner = { context, handle, client, output, owner: this };
     this.#runner = router === undefined ? new CommandRunner(runner) : new AnyRunner(runner, router);
     this.#guard = new CommandGuard(runner, this.#runner);
+    const parts = { socket: this.#socket, held: this.#held, runner: this.#runner };
+    this.#roomless = new RoomlessInput({ context, owner: this, ...parts });
   }
 
   /** Bytes of incomplete and waiting commands. */
@@ -104,6 +105,11 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     return this.#closed;
   }
 
+  /** Whether no more input will be handled. */
+  get hasInputEnded(): boolean {
+    return this.#ended;
+  }
+
   get idle(): boolean {
     return this.runs && !this.taken && this.#output.isEmpty;
   }
@@ -112,7 +118,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   get runs(): boolean {
     const waits = this.#runner.blocked !== undefined || this.#output.isBlocked;
     const isOpen = this.#closingSinceMs === 0 && !this.#closed;
-    return !waits && isOpen && this.#roomless === undefined;
+    return !waits && isOpen && !this.#roomless.hasCommand;
   }
 
   // Input.
@@ -124,7 +130,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.taken) intake.runChunks();
     if (this.#held.length === 0 && this.runs && intake.takeChunk(this, chunk)) return;
     this.#recordArrival(clock.monotonicMs());
-    this.#handleInput(chunk);
+    this.handleInput(chunk);
   }
 
   /**
@@ -137,7 +143,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#recordArrival(intake.arrivedMs);
     if (!this.runs) {
       // The replies to earlier commands have filled the kernel's send buffer since then.
-      this.#handleInput(engine.view(base, length));
+      this.handleInput(engine.view(base, length));
       return 0;
     }
     const commands = this.#run(base, length, false, nowMs, monotonicMs);
@@ -151,14 +157,13 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   }
 
   /** `cuts`: how often the chunk was divided. `needed` is only a minimum, so this could happen for each byte. */
-  #handleInput(chunk: Uint8Array, cuts = 0): void {
+  handleInput(chunk: Uint8Array, cuts = 0): void {
     if (this.#isOverloaded || this.#closingSinceMs !== 0 || this.#closed) return;
     const { engine, received } = this.#context;
     const held = this.#held;
     const total = held.length + chunk.length;
-    if (this.#roomless !== undefined) {
-      this.#feedRoomless(this.#roomless, chunk);
-    } else if (!this.runs) {
+    if (this.#roomless.feedCommand(chunk)) return;
+    if (!this.runs) {
       if (!this.client.readsWhileWaiting(total)) this.#socket.pause();
       this.#hold(chunk);
     } else if (total < this.#runner.needed || total > engine.input.length) {
@@ -169,7 +174,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
         this.#comingBytes = chunk.length - missing;
         this.advance();
         this.#comingBytes = 0;
-        this.#handleInput(chunk.subarray(missing), cuts + 1);
+        this.handleInput(chunk.subarray(missing), cuts + 1);
       } else if (this.#hold(chunk)) {
         this.advance();
       }
@@ -251,7 +256,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   /** Stores input. Returns false if there is no room. */
   #hold(bytes: Uint8Array): boolean {
-    const { allowance, clock, statistics } = this.#context;
+    const { clock, statistics } = this.#context;
     const held = this.#held;
     if (held.length === 0 && bytes[0] === 0x16 && bytes[1] === 3) {
       // A TLS greeting has no line end, so both sides would wait forever.
@@ -265,72 +270,26 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     statistics.add('overloads', 1);
     // A complete command can't be skipped while an earlier one waits, because the earlier one must
     // get its reply first.
-    const command = this.runs
-      ? RoomlessCommand.begin({ allowance, held, bytes, nowMs: clock.monotonicMs() })
-      : undefined;
-    if (command === undefined) {
-      this.#isOverloaded = true;
-      this.#ended = true;
-      if (!this.#runner.owesReply) this.finish();
-    } else {
-      this.#roomless = command;
-      this.#continueRoomless(command);
-    }
+    if (!this.runs || !this.#roomless.beginCommand(bytes)) this.#dropInput();
     return false;
   }
 
-  get #waitsForRoom(): boolean {
-    return this.#roomless?.waits === true;
+  #dropInput(): void {
+    this.#isOverloaded = true;
+    this.#ended = true;
+    if (!this.#runner.owesReply) this.finish();
   }
 
   /**
    * Tries to store the roomless command again, or gives up after too long. Returns false if it
-   * still waits.
+   * still waits, or if the input after it does.
    */
   retryRoomless(nowMs: number): boolean {
-    const command = this.#roomless;
-    if (command === undefined || this.#closed) return true;
-    if (command.retry(nowMs, this.#runner.needed)) {
-      this.#roomless = undefined;
+    if (this.#roomless.retryCommand(nowMs)) {
       this.#begunMs = nowMs;
       this.advance();
-      // The input after it may wait for room too.
-      return !this.#waitsForRoom;
     }
-    if (!command.waits) this.#continueRoomless(command);
-    return !command.waits;
-  }
-
-  /** Arranges the next step of the command. Called after each change of its state. */
-  #continueRoomless(command: RoomlessCommand): void {
-    if (command.isSkipping) {
-      if (this.#ended) this.finish();
-      else this.#socket.resume();
-      return;
-    }
-    this.#socket.pause();
-    if (command.waits) this.#context.roomless.add(this);
-    else setImmediate(() => this.#endSkipped(command));
-  }
-
-  /** Replies to a skipped command that had already arrived completely: no later bytes would trigger the reply. */
-  #endSkipped(command: RoomlessCommand): void {
-    if (this.#closed || this.#roomless !== command || command.behind === undefined) return;
-    this.#endRoomless(command, command.behind);
-    this.advance();
-  }
-
-  #endRoomless(command: RoomlessCommand, rest: Uint8Array): void {
-    this.#roomless = undefined;
-    this.#runner.refuseSkipped(command.error);
-    if (command.endsConnection) this.finish();
-    else if (rest.length > 0) this.#handleInput(rest);
-  }
-
-  #feedRoomless(command: RoomlessCommand, chunk: Uint8Array): void {
-    const rest = command.receiveBytes(chunk);
-    if (rest === undefined) this.#continueRoomless(command);
-    else this.#endRoomless(command, rest);
+    return !this.#roomless.waits;
   }
 
   /** The command that the client is sending; undefined if there is none. */
@@ -438,7 +397,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.taken) this.#context.intake.runChunks();
     // No more bytes arrive of a command that is being skipped.
     const { isWaiting } = this.client;
-    if (this.runs || isWaiting || this.#roomless?.isSkipping) this.finish();
+    if (this.runs || isWaiting || this.#roomless.isSkipping) this.finish();
   }
 
   /** Sends an error and closes the connection, because the rest of the input can't be parsed. */
@@ -484,8 +443,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.client.close();
     this.#runner.free();
     this.#output.free();
-    this.#roomless?.free();
-    this.#context.roomless.delete(this);
+    this.#roomless.free();
     this.#held.free();
     this.#context.engine.closeConnection(this.#handle);
     this.#context.onClosed(this);
