@@ -7,7 +7,7 @@
  * | executes commands, in the engine and in JavaScript | `command-runner.ts` |
  * | a command that waits for its shard | `parked-command.ts` |
  * | replies, slow readers, writes that wait for their commit | `connection-output.ts` |
- * | bytes of incomplete and waiting commands | `held-input.ts`, `roomless-input.ts` |
+ * | bytes of incomplete and waiting commands | `held-input.ts`, `deferred-input.ts`, `roomless-input.ts` |
  * | clients that send a command too slowly | `slow-senders.ts` |
  */
 
@@ -22,9 +22,10 @@ import type { Client } from './client-state.ts';
 import { CommandGuard } from './command-guard.ts';
 import { CommandRunner, type RunnerOwner } from './command-runner.ts';
 import { ConnectionOutput } from './connection-output.ts';
+import { DeferredInput } from './deferred-input.ts';
 import { HeldInput } from './held-input.ts';
 import type { HeldReplies } from './held-replies.ts';
-import { noRoomForInput } from './input-allowance.ts';
+import { noRoomForInput, type Place } from './input-allowance.ts';
 import type { ChunkSender } from './intake.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { RoomlessInput } from './roomless-input.ts';
@@ -49,6 +50,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** The engine's state of this connection. `closed` frees it, and a command such as RESET can end later. */
   readonly #handle: number;
   readonly #held: HeldInput;
+  readonly #deferred: DeferredInput;
   readonly #output: ConnectionOutput;
   readonly #runner: CommandRunner;
   readonly #guard: CommandGuard;
@@ -74,6 +76,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#handle = handle;
     this.client = client;
     this.#held = new HeldInput(context.allowance, () => !this.runs && !this.#roomless.hasCommand);
+    this.#deferred = new DeferredInput(context.allowance);
     this.#socket = openSocket(socket, this, context.sockets, context.received.buffer);
     const output = new ConnectionOutput(context, this.#socket, { client, isDirect: !router });
     this.#output = output;
@@ -86,11 +89,19 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   /** Bytes of incomplete and waiting commands. */
   get heldBytes(): number {
-    return this.#held.length;
+    return this.#held.length + this.#deferred.length;
   }
 
-  get held(): Pick<HeldInput, 'place' | 'roomBytes' | 'free'> {
-    return this.#held;
+  /** Returns the bytes that the buffers of these commands take in a place. */
+  countInputRoom(place: Place): number {
+    const deferredBytes = place === 'heap' ? this.#deferred.length : 0;
+    return deferredBytes + (this.#held.place === place ? this.#held.roomBytes : 0);
+  }
+
+  /** Frees these commands. The connection must be closing. */
+  freeInput(): void {
+    this.#held.free();
+    this.#deferred.removeBytes();
   }
 
   get unsentBytes(): number {
@@ -107,7 +118,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   /** Whether no more input will be handled. */
   get hasInputEnded(): boolean {
-    return this.#ended;
+    return this.#ended && this.#deferred.length === 0;
   }
 
   get idle(): boolean {
@@ -128,7 +139,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.#closingSinceMs !== 0 || this.#isOverloaded) return;
     statistics.addInputBytes(chunk.length);
     if (this.taken) intake.runChunks();
-    if (this.#held.length === 0 && this.runs && intake.takeChunk(this, chunk)) return;
+    if (this.heldBytes === 0 && this.runs && intake.takeChunk(this, chunk)) return;
     this.#recordArrival(clock.monotonicMs());
     this.handleInput(chunk);
   }
@@ -163,9 +174,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     const held = this.#held;
     const total = held.length + chunk.length;
     if (this.#roomless.feedCommand(chunk)) return;
-    if (!this.runs) {
-      if (!this.client.readsWhileWaiting(total)) this.#socket.pause();
-      this.#hold(chunk);
+    if (!this.runs || this.#deferred.length > 0) {
+      this.#holdBehind(chunk);
     } else if (total < this.#runner.needed || total > engine.input.length) {
       const missing = cuts < serverLimits.chunkCutsMax ? this.#runner.needed - held.length : 0;
       // A long command reserves room for itself only. The bytes after it wait until it has run.
@@ -199,6 +209,9 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       }
     }
     this.#advancing = false;
+    if (this.#deferred.length > 0 && (this.runs || this.#roomless.hasCommand)) {
+      this.handleInput(this.#deferred.removeBytes());
+    }
     const { runs, client } = this;
     const { isPaused } = this.#socket;
     if (runs) {
@@ -209,8 +222,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       }
     } else if (!this.#runner.isAsleep) return;
     // A command that waits must notice the end of its client. Otherwise it takes an element for nobody, or waits for ever.
-    if (this.#ended) this.finish();
-    else if (isPaused && (runs || client.readsWhileWaiting(held.length))) this.#socket.resume();
+    if (this.#ended && (!runs || this.#comingBytes === 0)) this.finish();
+    else if (isPaused && (runs || client.readsWhileWaiting(this.heldBytes))) this.#socket.resume();
   }
 
   /** Runs a chunk directly, without the intake. */
@@ -237,7 +250,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       at += runner.consumed;
     }
     // The next connection overwrites the input window, so the rest must be stored.
-    if (this.#closingSinceMs !== 0) this.#held.free();
+    if (this.#closingSinceMs !== 0) this.freeInput();
     else if (fromHeld) this.#held.drop(at);
     else if (at < end) this.#hold(this.#context.engine.view(base + at, end - at));
     if (runner.blocked === 'later' && this.#closingSinceMs === 0) {
@@ -252,6 +265,17 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     }
     if (runner.blocked === 'sending') this.sendLongValue();
     return commands;
+  }
+
+  /** Stores input that arrives while no command can run. */
+  #holdBehind(chunk: Uint8Array): void {
+    if (!this.client.readsWhileWaiting(this.heldBytes + chunk.length)) this.#socket.pause();
+    if (this.#deferred.length === 0 && this.#held.reserve(chunk.length, this.#runner.needed)) {
+      this.#hold(chunk);
+    } else if (!this.#deferred.appendChunk(chunk)) {
+      this.#context.statistics.add('overloads', 1);
+      this.#dropInput();
+    }
   }
 
   /** Stores input. Returns false if there is no room. */
@@ -305,7 +329,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   cutOffSender(): void {
     this.#context.statistics.add('slowSenders', 1);
     this.fail('ERR the rest of the command did not come in time');
-    this.#held.free();
+    this.freeInput();
   }
 
   get subscriber(): ConnectionOutput {
@@ -444,7 +468,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#runner.free();
     this.#output.free();
     this.#roomless.free();
-    this.#held.free();
+    this.freeInput();
     this.#context.engine.closeConnection(this.#handle);
     this.#context.onClosed(this);
   }

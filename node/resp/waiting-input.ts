@@ -14,21 +14,21 @@ export function cutOffWaitingInput(
   connections: ReadonlyMap<number, RespConnection>,
 ): void {
   for (const { place, bytesMax } of allowance.takeShortages()) {
-    const waiters = [...connections.values()].filter(
-      ({ client, held }) =>
-        held.place === place &&
-        held.roomBytes > serverLimits.waitingShortBytes &&
-        (waiting.isAsleep(client.waiting) || (client.isDelayed && !client.isPaused)),
-    );
+    const roomOf = (one: RespConnection): number => one.countInputRoom(place);
+    const waiters = [...connections.values()]
+      .filter((one) => roomOf(one) > serverLimits.waitingShortBytes)
+      .filter(
+        ({ client }) => waiting.isAsleep(client.waiting) || (client.isDelayed && !client.isPaused),
+      );
     let bytes = 0;
-    for (const waiter of waiters.sort((a, b) => a.held.roomBytes - b.held.roomBytes)) {
-      bytes += waiter.held.roomBytes;
+    for (const waiter of waiters.sort((a, b) => roomOf(a) - roomOf(b))) {
+      bytes += roomOf(waiter);
       if (bytes <= bytesMax * serverLimits.waitingInputShare) continue;
       statistics.add('overloads', 1);
       if (waiter.closingSinceMs === 0) {
         waiter.fail(noRoomForInput);
       }
-      waiter.held.free();
+      waiter.freeInput();
     }
   }
 }
