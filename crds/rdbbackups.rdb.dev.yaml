@@ -169,11 +169,13 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     claimName:
                       description: PersistentVolumeClaim in the namespace of the cluster.
                       type: string
                       minLength: 1
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 encryptionKey:
                   description: Encrypts the backups with AES-256-GCM. Without this key, nobody can restore them.
                   type: object
@@ -184,6 +186,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     key:
                       description: Entry of the Secret. It has at least 32 characters.
                       type: string

@@ -216,6 +216,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 resources:
                   description: >-
                     Resources of each node. The memory budget and the number of threads depend on the limits.
@@ -413,6 +414,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     from:
                       description: Where the backup is. Name either s3 or claimName.
                       type: object
@@ -467,11 +469,13 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         claimName:
                           description: PersistentVolumeClaim in the namespace of the cluster.
                           type: string
                           minLength: 1
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     backup:
                       description: >-
                         Name of the backup. Without it, the newest complete one. If the store has backups of several
@@ -492,6 +496,7 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         key:
                           description: Entry of the Secret. It has at least 32 characters.
                           type: string
@@ -1838,6 +1843,7 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         key:
                           description: Entry of the Secret, such as `ca.crt`. It has the format PEM.
                           type: string
@@ -1890,6 +1896,7 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             description: >-
                               Entry of the Secret with the password. Several lines are several valid passwords,
@@ -1950,6 +1957,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     hosts:
                       description: >-
                         With Managed: more DNS names or IP addresses with which clients connect. The certificate always has

@@ -106,7 +106,7 @@ export const reasons = {
     Hibernating: { status: false, meaning: 'spec.hibernate is true.', action: nothing },
     ShardsWithoutLeader: {
       status: false,
-      meaning: 'Some shards have no serving leader. The others work.',
+      meaning: 'Some shards have no leader, or its pod is not ready. The others work.',
       action: 'Wait a moment. If the reason stays, see the condition Degraded.',
     },
     NotEnoughInSync: {

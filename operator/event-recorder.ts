@@ -83,7 +83,7 @@ function eventObject(
     type,
     reason,
     action: reason,
-    note: message.slice(0, limits.messageCharactersMax),
+    note: shortenNote(message),
     reportingController: 'rdb.dev/operator',
     reportingInstance: instance,
     regarding: {
@@ -92,4 +92,9 @@ function eventObject(
     },
   };
   return event;
+}
+
+function shortenNote(message: string): string {
+  const { read } = new TextEncoder().encodeInto(message, new Uint8Array(limits.eventNoteBytesMax));
+  return message.slice(0, read);
 }

@@ -215,6 +215,8 @@ export const limits = {
   namesInMessageMax: 8,
   /** Messages of an API server can be long, and metav1.Condition allows 32768 characters. */
   messageCharactersMax: 1024,
+  /** The API server rejects an Event with a longer note. It counts the bytes of UTF-8. */
+  eventNoteBytesMax: 1024,
 
   /**
    * Size of a cached object, counted as in `ObjectBound`. The Role of a cluster with the most nodes and

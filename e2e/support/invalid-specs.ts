@@ -73,6 +73,11 @@ export const invalidClusters: readonly Row[] = [
     message: /users\[0\]\.keys\[0\].*a pattern of keys has at most one \*/,
   },
   {
+    why: 'a namespace in the name of a Secret',
+    spec: { tls: { secretName: 'other/certificate' } },
+    message: /spec\.tls\.secretName in body should match/,
+  },
+  {
     why: 'TLS without a certificate',
     spec: { tls: {} },
     message: /tls\.secretName is missing; name the Secret/,

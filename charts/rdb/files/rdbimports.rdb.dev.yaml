@@ -93,6 +93,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     key:
                       description: Entry of the Secret.
                       type: string
@@ -107,6 +108,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     path:
                       description: Path of the file on the volume, such as `dump.rdb`.
                       type: string
