@@ -21,4 +21,14 @@ describe('the pace of handshakes', () => {
     await new Promise<void>((resolve) => pace.addStep({ address: 'stranger' }, resolve));
     expect(order).to.deep.equal(['other', 'stranger']);
   });
+
+  it('forgets the step of a connection that closes before its turn', async () => {
+    const pace = new HandshakePace(() => 0);
+    const closed = { address: 'stranger' };
+    let steps = 0;
+    pace.addStep(closed, () => steps++);
+    pace.dropStep(closed);
+    await new Promise<void>((resolve) => pace.addStep({ address: 'other' }, resolve));
+    expect(steps).to.equal(0);
+  });
 });

@@ -26,11 +26,12 @@ export class HandshakePace {
       step();
       const excessMs = this.#processorMs() - startMs - limits.handshakeStepMs;
       if (excessMs > 0) this.#pauseAddress(address, excessMs * limits.handshakePauseFactor);
-    });
+    }, sender);
   }
 
   /** Called when a connection has closed. */
   dropStep(sender: Sender): void {
+    this.#tasks.dropTask(sender);
     this.#paused.get(sender.address)?.delete(sender);
   }
 

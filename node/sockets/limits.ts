@@ -29,6 +29,19 @@ export const limits = {
    * need half of this. Larger: a stranger's chain stalls the thread for longer, about 6 ms for each KiB.
    */
   handshakeBytesMax: 16 * 1024,
+  /** A ClientHello. Ordinary ones have up to 2 KiB, and a session ticket can add the client's certificate. */
+  helloBytesMax: 12 * 1024,
+  /** Its lists, such as ciphers and issuers. Ordinary ones have 400 bytes. Each byte can need 50 in OpenSSL. */
+  helloListBytesMax: 1024,
+  /** Enough for the longest hello in the shortest usual records, of 512 bytes. */
+  helloRecordsMax: 64,
+  /** OpenSSL can ignore later keys of a hello. Ordinary clients send up to three. */
+  helloKeysMax: 4,
+  /**
+   * Handshakes at one port of a thread that have only a part of their certificates, or much waiting input. Each can need
+   * hundreds of KiB, so the oldest is closed. Fewer: this hits ordinary clients when many connect at once.
+   */
+  partialHandshakesMax: 64,
   /**
    * Processor time for one step of such a handshake. An RSA key of 4,096 bits needs about half of it. The
    * address of the client then pauses for a multiple of the excess. Smaller factor: strangers get more of the thread.

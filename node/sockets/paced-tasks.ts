@@ -6,8 +6,7 @@ import { limits } from './limits.ts';
  */
 export class PacedTasks {
   readonly #nowMs: () => number;
-  readonly #tasks: (() => void)[] = [];
-  #next = 0;
+  readonly #tasks = new Map<object, () => void>();
   #isRunning = false;
   #sliceEndMs = 0;
 
@@ -15,11 +14,16 @@ export class PacedTasks {
     this.#nowMs = nowMs;
   }
 
-  add(task: () => void): void {
-    this.#tasks.push(task);
+  /** An owner can have one waiting task. */
+  add(task: () => void, owner: object = task): void {
+    this.#tasks.set(owner, task);
     if (this.#isRunning) return;
     this.#isRunning = true;
     setImmediate(() => this.#beginSlice());
+  }
+
+  dropTask(owner: object): void {
+    this.#tasks.delete(owner);
   }
 
   #beginSlice(): void {
@@ -28,14 +32,13 @@ export class PacedTasks {
   }
 
   #runNext(): void {
-    const task = this.#tasks[this.#next];
-    if (task === undefined) {
-      this.#tasks.length = 0;
-      this.#next = 0;
+    const [first] = this.#tasks;
+    if (first === undefined) {
       this.#isRunning = false;
       return;
     }
-    this.#next++;
+    const [owner, task] = first;
+    this.#tasks.delete(owner);
     task();
     // Node.js does the work of a handshake in a later tick.
     process.nextTick(() => {

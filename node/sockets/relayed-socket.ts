@@ -1,6 +1,15 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { checkHellos } from './client-hello.ts';
+import { copyChunks } from './compact-chunks.ts';
 import { limits } from './limits.ts';
+
+export interface RelayListener {
+  /** Must cause one later call of `continueHandshake`. */
+  readonly requestStep: () => void;
+  /** The unfinished handshake can now use much memory. It can be called again. */
+  readonly onPartial: () => void;
+}
 
 /**
  * Passes the bytes of a connection through JavaScript, in order to bound and pace its TLS handshake.
@@ -13,16 +22,17 @@ import { limits } from './limits.ts';
  */
 export class RelayedSocket extends Duplex {
   readonly #socket: Socket;
-  readonly #requestStep: () => void;
+  readonly #listener: RelayListener;
+  /** All bytes so far; undefined: no other hello can follow. */
+  #hellos: Buffer | undefined = Buffer.alloc(0);
   #bytesLeft: number = limits.handshakeBytesMax;
   #isStepDue = false;
   #isSecure = false;
 
-  /** `requestStep` must cause one later call of `continueHandshake`. */
-  constructor(socket: Socket, requestStep: () => void) {
+  constructor(socket: Socket, listener: RelayListener) {
     super({ readableHighWaterMark: 1 });
     this.#socket = socket;
-    this.#requestStep = requestStep;
+    this.#listener = listener;
     // The TLS socket decides whether the connection ends with its input.
     socket.allowHalfOpen = true;
     socket.on('readable', this.#onReadable);
@@ -31,9 +41,10 @@ export class RelayedSocket extends Duplex {
   }
 
   readonly #onReadable = (): void => {
+    if (this.#socket.readableLength > limits.handshakeBytesMax) this.#listener.onPartial();
     if (this.#isStepDue) return;
     this.#isStepDue = true;
-    this.#requestStep();
+    this.#listener.requestStep();
   };
 
   /** Gives TLS the bytes that have arrived. It handles them during this call. Ends a handshake that is too long. */
@@ -43,17 +54,28 @@ export class RelayedSocket extends Duplex {
     const socket = this.#socket;
     const isTooLong = socket.readableLength > this.#bytesLeft;
     const bytes = socket.read(isTooLong ? this.#bytesLeft : undefined) as Buffer | null;
-    if (bytes !== null) {
-      this.#bytesLeft -= bytes.length;
-      this.push(bytes);
-    }
+    if (bytes !== null) this.#passBytes(bytes);
     // If the handshake has just ended, the rest is data.
     if (isTooLong && !this.#isSecure) this.destroy();
+  }
+
+  #passBytes(bytes: Buffer): void {
+    this.#bytesLeft -= bytes.length;
+    const hellos = this.#hellos && copyChunks([this.#hellos, bytes]);
+    const state = hellos && checkHellos(hellos);
+    if (state === 'refused') {
+      this.destroy();
+      return;
+    }
+    this.#hellos = state === 'final' ? undefined : hellos;
+    this.push(bytes);
+    if (!this.#isSecure && hellos === undefined) this.#listener.onPartial();
   }
 
   /** From now on, all bytes pass. `secure` gets the addresses of the connection, which Node.js doesn't find. */
   endHandshake(secure: Socket): void {
     this.#isSecure = true;
+    this.#hellos = undefined;
     const socket = this.#socket;
     for (const name of ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const) {
       Object.defineProperty(secure, name, { value: socket[name] });

@@ -5,7 +5,8 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { compactInput } from './compact-chunks.ts';
+import { checkHellos, handshakeRecord, keyGroups } from './client-hello.ts';
+import { compactInput, copyChunks } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
 import { HandshakePace } from './handshake-pace.ts';
 import { limits } from './limits.ts';
@@ -37,20 +38,20 @@ export interface TlsListener {
 }
 
 interface Pending {
+  readonly socket: Socket;
   readonly address: string;
   readonly listener: TlsListener;
   /** Whether the connection stays open if the client closes its side. */
   readonly allowHalfOpen: boolean;
 }
 
-/** The first byte of a TLS connection. */
-const handshake = 0x16;
-
 export class TlsAcceptor {
   readonly #protocols: readonly string[];
   readonly #handshakes = new HandshakePace();
   /** Connections that are not secure yet. */
   readonly #pending = new Map<string, Pending>();
+  /** Those of them that can use much memory, the oldest first. */
+  readonly #partial = new Set<Pending>();
   #server: Server;
   #certificates: Certificates;
   /** The connection whose handshake runs in this call. Its TLS socket has no name yet. */
@@ -82,6 +83,7 @@ export class TlsAcceptor {
       return;
     }
     const pending: Pending = {
+      socket,
       address: socket.remoteAddress ?? '',
       listener,
       allowHalfOpen: socket.allowHalfOpen,
@@ -93,6 +95,7 @@ export class TlsAcceptor {
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#handshakes.dropStep(pending);
+      this.#partial.delete(pending);
       // A later connection from the same port can already have this name.
       if (this.#pending.get(name) !== pending) return;
       this.#pending.delete(name);
@@ -106,16 +109,8 @@ export class TlsAcceptor {
       if (first === null) {
         // A probe that only checks whether the port is open.
         socket.destroy();
-      } else if (first[0] === handshake) {
-        socket.unshift(first);
-        // The client waits for this node now, and not the other way round.
-        socket.setTimeout(0);
-        this.#handshakes.addStep(pending, () => {
-          if (!this.#pending.has(name)) return;
-          socket.setTimeout(limits.handshakeMs);
-          const needsRelay = this.#certificates.clients !== 'None';
-          this.#server.emit('connection', needsRelay ? this.#relaySocket(socket, pending) : socket);
-        });
+      } else if (first[0] === handshakeRecord) {
+        this.#awaitHello(pending, first);
       } else if (this.#pending.delete(name)) {
         socket.allowHalfOpen = pending.allowHalfOpen;
         socket.unshift(first);
@@ -125,13 +120,51 @@ export class TlsAcceptor {
     });
   }
 
-  #relaySocket(socket: Socket, pending: Pending): RelayedSocket {
+  /** Collects and checks the first bytes until the handshake has its turn. */
+  #awaitHello(pending: Pending, first: Buffer): void {
+    const { socket } = pending;
+    let bytes: Buffer = Buffer.alloc(0);
+    const beginHandshake = (isFinal: boolean): void => {
+      if (!socket.readable) return;
+      socket.off('readable', readMore).setTimeout(limits.handshakeMs).unshift(bytes);
+      const needsRelay = this.#certificates.clients !== 'None' || !isFinal;
+      this.#server.emit('connection', needsRelay ? this.#relaySocket(pending) : socket);
+    };
+    const addChunk = (chunk: Buffer | null): void => {
+      if (chunk === null) return;
+      const fits = bytes.length + chunk.length <= limits.handshakeBytesMax;
+      if (fits) bytes = copyChunks([bytes, chunk]);
+      const state = fits ? checkHellos(bytes) : 'refused';
+      if (state === 'refused') socket.destroy();
+      else if (state !== 'incomplete') {
+        // The client waits for this node now, and not the other way round.
+        socket.setTimeout(0);
+        this.#handshakes.addStep(pending, () => beginHandshake(state === 'final'));
+      }
+    };
+    const readMore = (): void => addChunk(socket.read());
+    socket.on('readable', readMore);
+    addChunk(first);
+  }
+
+  #countPartial(pending: Pending): void {
+    if (pending.socket.destroyed) return;
+    const [oldest = pending] = this.#partial.add(pending);
+    if (this.#partial.size <= limits.partialHandshakesMax) return;
+    this.#partial.delete(oldest);
+    oldest.socket.destroy();
+  }
+
+  #relaySocket(pending: Pending): RelayedSocket {
     const step = (): void => {
       this.#relayed = relayed;
       relayed.continueHandshake();
       this.#relayed = undefined;
     };
-    const relayed = new RelayedSocket(socket, () => this.#handshakes.addStep(pending, step));
+    const relayed = new RelayedSocket(pending.socket, {
+      requestStep: () => this.#handshakes.addStep(pending, step),
+      onPartial: () => this.#countPartial(pending),
+    });
     return relayed;
   }
 
@@ -143,6 +176,8 @@ export class TlsAcceptor {
       ca: authorities ?? [],
       // A second handshake of TLS 1.2 would not wait for its turn, as the first one does.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+      // In this notation, a key of any group suffices. `checkHellos` relies on that.
+      ecdhCurve: Object.keys(keyGroups).join(':'),
       requestCert: clients !== 'None',
       rejectUnauthorized: clients === 'Required',
       ...(this.#protocols.length === 0 ? {} : { ALPNProtocols: [...this.#protocols] }),
@@ -156,6 +191,7 @@ export class TlsAcceptor {
         return;
       }
       this.#pending.delete(name);
+      this.#partial.delete(pending);
       socket.allowHalfOpen = pending.allowHalfOpen;
       pending.listener.onAccepted(guardTls(socket));
     });

@@ -1,0 +1,128 @@
+import { once } from 'node:events';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { connect } from 'node:tls';
+import { expect } from 'chai';
+import fc from 'fast-check';
+import { describe, it } from 'mocha';
+import { makeAuthority } from '../server/testing/make-certificate.ts';
+import { checkHellos, keyGroups } from './client-hello.ts';
+import { limits } from './limits.ts';
+import { type Certificates, TlsAcceptor } from './tls-acceptor.ts';
+
+const authority = makeAuthority();
+const own = authority.issue('node');
+
+// Messages are hexadecimal texts here.
+const hexOf = (value: number, bytes = 2) => value.toString(16).padStart(2 * bytes, '0');
+const vector = (hex: string, bytes = 2) => hexOf(hex.length / 2, bytes) + hex;
+const entry = (type: number, hex: string) => hexOf(type) + vector(hex);
+const record = (hex: string) => Buffer.from(`160303${vector(hex)}`, 'hex');
+/** The beginning of the fixed random number of a HelloRetryRequest. */
+const retryMark = 'cf21ad74e59a6111';
+
+function buildHello({ keys = [keyGroups.X25519], more = '' } = {}): string {
+  const groups = [...new Set([keyGroups.X25519MLKEM768, ...keys])];
+  const extensions = [
+    entry(43, '020304'),
+    entry(13, vector('040308040807')),
+    entry(10, vector(groups.map((group) => hexOf(group)).join(''))),
+    entry(51, vector(keys.map((group) => entry(group, '09'.repeat(32))).join(''))),
+  ];
+  const body = `0303${'07'.repeat(32)}00${vector('1301')}0100${vector(extensions.join('') + more)}`;
+  return `01${vector(body, 3)}`;
+}
+
+async function serveTls(clients: Certificates['clients'] = 'None') {
+  const stack = new AsyncDisposableStack();
+  const acceptor = new TlsAcceptor({ ...own, authorities: authority.certificate, clients });
+  const server = createServer({ pauseOnConnect: true }, (socket) => {
+    stack.defer(() => void socket.destroy());
+    // Only the bounds may close a connection.
+    socket.setTimeout = () => socket;
+    acceptor.accept(socket, { onAccepted: (one) => one.pipe(one), onPlain() {}, onFailure() {} });
+  });
+  await once(stack.use(server).listen(0, '127.0.0.1'), 'listening');
+  const { address: host, port } = server.address() as AddressInfo;
+  /** Returns a function that sends bytes. It resolves with the next answer, or with `closed`. */
+  const openRaw = () => {
+    const socket = createConnection(port, host).on('error', () => undefined);
+    return (bytes: Buffer) =>
+      new Promise<string>((resolve) => {
+        socket.once('data', (answer) => resolve(answer.toString('hex')));
+        socket.once('close', () => resolve('closed')).write(bytes);
+      });
+  };
+  return { host, port, openRaw, [Symbol.asyncDispose]: () => stack.disposeAsync() };
+}
+
+const costlyHellos = {
+  'announces 128 KiB': record('0101ffff'),
+  'names many issuers': record(buildHello({ more: entry(47, vector('00023000'.repeat(500))) })),
+  'has a record for each byte': Buffer.concat(buildHello().match(/../g)?.map(record) ?? []),
+};
+
+describe('the hello of a TLS client', () => {
+  for (const [name, bytes] of Object.entries(costlyHellos)) {
+    it(`is refused if it ${name}, also as the second one`, async () => {
+      await using served = await serveTls();
+      expect(await served.openRaw()(bytes)).to.equal('closed');
+      const send = served.openRaw();
+      expect(await send(record(buildHello({ keys: [] })))).to.include(retryMark);
+      expect(await send(bytes)).to.equal('closed');
+    });
+  }
+
+  it('counts as final only if OpenSSL asks for no second one', async () => {
+    await using served = await serveTls();
+    for (let unknown = 0; unknown < 40; unknown++) {
+      const keys = Array.from({ length: unknown }, (_, index) => 0x7000 + index);
+      const bytes = record(buildHello({ keys: [...keys, keyGroups.X25519] }));
+      const answer = await served.openRaw()(bytes);
+      expect(answer).to.match(/^16/);
+      if (answer.includes(retryMark)) expect(checkHellos(bytes)).to.equal('retried');
+    }
+  });
+
+  for (const ecdhCurve of [...Object.keys(keyGroups), 'ffdhe4096:X25519']) {
+    it(`can offer ${ecdhCurve}`, async () => {
+      await using served = await serveTls();
+      const { host, port } = served;
+      const socket = connect({ host, port, ecdhCurve, ca: authority.certificate });
+      socket.write('echo');
+      expect(String(await once(socket, 'data'))).to.equal('echo');
+      socket.destroy();
+    });
+  }
+
+  it('can arrive in parts, and have a long ticket', () => {
+    const hello = buildHello({ more: entry(35, '00'.repeat(5000)) });
+    const bytes = Buffer.concat(hello.match(/.{1,1024}/g)?.map(record) ?? []);
+    for (let end = 0; end <= bytes.length; end++) {
+      const expected = end < bytes.length ? 'incomplete' : 'final';
+      expect(checkHellos(bytes.subarray(0, end))).to.equal(expected);
+    }
+  });
+
+  it('causes no exception with any damage', () => {
+    const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
+    const property = fc.property(changes, (all) => {
+      const bytes = record(buildHello());
+      for (const [at, value] of all) bytes[at % bytes.length] = value;
+      checkHellos(bytes);
+    });
+    fc.assert(property, { numRuns: 5000 });
+  });
+});
+
+describe('clients that stop in the middle of their certificates', () => {
+  it('lose their connections beyond a bound', async () => {
+    await using served = await serveTls('Optional');
+    const answers: Promise<string>[] = [];
+    for (let count = 0; count <= limits.partialHandshakesMax; count++) {
+      const send = served.openRaw();
+      await send(record(buildHello()));
+      answers.push(send(Buffer.from(`1703031000${'00'.repeat(100)}`, 'hex')));
+    }
+    expect(await Promise.race(answers)).to.equal('closed');
+  });
+});
