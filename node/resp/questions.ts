@@ -55,6 +55,8 @@ export interface Answer {
   readonly slow?: SlowCommands;
   /** For the question `event-types`: the latest change that the thread knows. */
   readonly eventTypes?: EventTypesChange;
+  /** For the same question. False: a connected node has not confirmed the change in time. */
+  readonly isShared?: boolean;
   /** For the question `links`. Only the replication home has some. */
   readonly links?: readonly PeerLink[];
 }

@@ -258,9 +258,9 @@ export class RespServer {
   async #changeEventTypes(change: EventTypesChange): Promise<Answer> {
     const { notifications } = this.#services;
     notifications.merge(change);
-    const isLate = wait(serverLimits.askMs, undefined, { ref: false });
-    await Promise.race([this.#eventTypesSharing?.share(true), isLate]);
-    return { ids: [], lines: '', eventTypes: notifications.eventTypes.latest };
+    const isLate = wait(serverLimits.askMs, false, { ref: false });
+    const isShared = await Promise.race([this.#eventTypesSharing?.share(true) ?? true, isLate]);
+    return { ids: [], lines: '', eventTypes: notifications.eventTypes.latest, isShared };
   }
 
   /** Applies to later connections. The main thread has validated the certificates. */

@@ -40,7 +40,7 @@ export function askShard(
 
 /**
  * Sends a command to all other nodes that this one is connected to. Returns the replies of those
- * that know the answer.
+ * that stay connected. Callers must check them for errors.
  */
 export async function askOtherNodes(
   call: NodeCall,
@@ -63,7 +63,7 @@ export async function askOtherNodesByName(
   return new Map(replies.filter(([, { length }]) => length > 0));
 }
 
-/** Sends an encoded command to another node. The reply is empty if that node gives no answer. */
+/** Sends an encoded command to another node. The reply is empty if that node has no connection. */
 export const askNode = (call: NodeCall, node: string, command: Uint8Array): Promise<Uint8Array> =>
   sendCommand(call, command, { firstSlot: 0, lastSlot: 0, node });
 

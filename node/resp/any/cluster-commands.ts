@@ -209,8 +209,8 @@ const script: ClusterCommand = async (call) => {
 /** CLIENT PAUSE and CLIENT UNPAUSE: each node lets its own clients wait. So nobody writes in the meantime. */
 const pauseAll: ClusterCommand = async (call) => {
   const reply = await runHere(call, clientCommand);
-  if (!reply.failed) await askOtherNodes(call, call.words);
-  return reply.bytes();
+  if (reply.failed) return reply.bytes();
+  return errorIn(await askOtherNodes(call, call.words)) ?? reply.bytes();
 };
 
 const clientSubcommands: ReadonlyMap<string, ClusterCommand> = new Map([

@@ -53,10 +53,16 @@ export const forwardingLimits = {
   keptRepliesShare: 1 / 4,
   /** How long they wait. By then, the clients that had the room and read nothing are disconnected. */
   keptRepliesMs: 60_000,
+  /**
+   * Channels in one question for their subscribers, and the length of their names. Both stay well below
+   * the limits of a command, because other nodes would reject the question.
+   */
+  countedChannelsMax: 2048,
+  countedNameBytesMax: 64 * kibibyte,
   /** Replies that never wait for room. A connection has more memory of its own. */
   shortReplyBytes: 1024,
   /**
-   * Bytes that another node has not taken yet. From then on it gets no requests and no replies. More:
+   * Bytes that another node has not taken yet. From then on only urgent requests pass (peer-backlog.ts). More:
    * heartbeats wait longer behind them.
    */
   forwardUnsentBytesMax: 8 * mebibyte,

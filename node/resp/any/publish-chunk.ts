@@ -10,6 +10,8 @@ import { messages } from '../../engine/reply-texts.ts';
 import type { SubscriptionKind } from '../pubsub/subscriptions.ts';
 import type { ConnectionContext } from '../resp-context.ts';
 import type { CommandReader } from './command-reader.ts';
+import { forwardingLimits } from './limits.ts';
+import type { CountedChannel } from './receiver-counts.ts';
 import type { RequestRouter } from './request-router.ts';
 
 const numbers = {
@@ -23,15 +25,18 @@ export function publishes(reader: CommandReader): boolean {
   return row?.group === 'pubsub' && row.runs === 'engine' && reader.count === row.arity;
 }
 
-/** Bytes of channels in one question. */
-const channelBytesMax = 64 * 1024;
+// Clients repeat a command after -TRYAGAIN, and some subscribers would get the message twice.
+const notCounted =
+  '-UNKNOWN the message was sent, but another node could not count its subscribers\r\n';
+const partlySent =
+  '-UNKNOWN only some nodes got the message, because the connections between nodes are overloaded\r\n';
 
 export class PublishChunk {
   /** Offset behind the last command. */
   end: number;
-  readonly #channels: { readonly kind: SubscriptionKind; readonly name: string }[] = [];
-  /** Subscribers on this node; -1: the message was refused. */
-  readonly #counts: number[] = [];
+  readonly #channels: CountedChannel[] = [];
+  /** Subscribers on this node, or the error for the message. */
+  readonly #counts: (number | string)[] = [];
   #bytes = 0;
 
   constructor(start: number) {
@@ -54,13 +59,15 @@ export class PublishChunk {
       const channel = Buffer.from(reader.argument(1)).toString('latin1');
       const message = Buffer.from(reader.argument(2));
       this.end = reader.end;
-      const receivers = pubsub.publish({ channel, message, isSharded: name === 'SPUBLISH' });
-      statistics.countCommand(numbers[name], receivers < 0);
-      const kind: SubscriptionKind = name === 'SPUBLISH' ? 'shard' : 'channel';
+      const isSharded = name === 'SPUBLISH';
+      const { receivers, isDropped } = pubsub.publish({ channel, message, isSharded });
+      statistics.countCommand(numbers[name], receivers < 0 || isDropped);
+      const kind: SubscriptionKind = isSharded ? 'shard' : 'channel';
       this.#channels.push({ kind, name: channel });
-      this.#counts.push(receivers);
+      if (receivers < 0) this.#counts.push(messages.SLOW_PATTERNS);
+      else this.#counts.push(isDropped ? partlySent : receivers);
       this.#bytes += channel.length;
-      if (this.#bytes > channelBytesMax || pubsub.isFull) return;
+      if (this.#bytes > forwardingLimits.countedNameBytesMax || pubsub.isFull) return;
       if (time.isOverAfter(channel.length + message.length)) return;
     }
   }
@@ -71,12 +78,10 @@ export class PublishChunk {
       onReplies(this.#encode());
       return;
     }
-    const { receiverCounts } = router;
-    const places = this.#channels.map(({ kind, name }) => receiverCounts.add(kind, name));
-    receiverCounts.listen((sums) => {
-      for (const [index, place] of places.entries()) {
-        const known = this.#counts[index] ?? 0;
-        if (known >= 0) this.#counts[index] = known + (sums[place] ?? 0);
+    router.receiverCounts.countAtOthers(this.#channels, (others) => {
+      for (const [index, own] of this.#counts.entries()) {
+        if (typeof own === 'string') continue;
+        this.#counts[index] = others === undefined ? notCounted : own + (others[index] ?? 0);
       }
       onReplies(this.#encode());
     });
@@ -84,7 +89,7 @@ export class PublishChunk {
 
   #encode(): Buffer {
     const replies = this.#counts.map((count) =>
-      count < 0 ? messages.SLOW_PATTERNS : `:${count}\r\n`,
+      typeof count === 'string' ? count : `:${count}\r\n`,
     );
     return Buffer.from(replies.join(''), 'latin1');
   }

@@ -4,13 +4,19 @@
  */
 import { countReceiversCommand } from '../pubsub/count-receivers-command.ts';
 import type { SubscriptionKind } from '../pubsub/subscriptions.ts';
-import { askOtherNodes } from './cluster-call.ts';
+import { askOtherNodes, errorIn } from './cluster-call.ts';
+import { forwardingLimits } from './limits.ts';
 import { elementsOf } from './reply-end.ts';
 import type { RequestRouter } from './request-router.ts';
 import { numberOf } from './split-command.ts';
 
-/** Length of the names in one question. */
-const nameBytesMax = 64 * 1024;
+export interface CountedChannel {
+  readonly kind: SubscriptionKind;
+  readonly name: string;
+}
+
+/** Undefined: a connected node could not count its subscribers. */
+type CountListener = (counts: readonly number[] | undefined) => void;
 
 /** A question that waits for the end of the current work, or for its answers. */
 interface Question {
@@ -19,7 +25,7 @@ interface Question {
   readonly places: Map<string, number>;
   nameBytes: number;
   /** Called with the sums of all other nodes, by place. */
-  readonly listeners: ((sums: readonly number[]) => void)[];
+  readonly listeners: CountListener[];
 }
 
 export class ReceiverCounts {
@@ -30,9 +36,16 @@ export class ReceiverCounts {
     this.#router = router;
   }
 
-  /** Returns the place of a channel in the answers that the next call of `listen` gets. */
-  add(kind: SubscriptionKind, name: string): number {
+  /** Calls `listener` once, with the subscribers of each channel at all other nodes. */
+  countAtOthers(channels: readonly CountedChannel[], listener: CountListener): void {
+    if (this.#next !== undefined && !hasRoomFor(this.#next, channels)) this.#ask(this.#next);
     const question = this.#question();
+    const places = channels.map((channel) => this.#addChannel(question, channel));
+    question.listeners.push((sums) => listener(sums && places.map((place) => sums[place] ?? 0)));
+  }
+
+  /** Returns the place of the channel in the answers. */
+  #addChannel(question: Question, { kind, name }: CountedChannel): number {
     const key = `${kind} ${name}`;
     const known = question.places.get(key);
     if (known !== undefined) return known;
@@ -41,13 +54,6 @@ export class ReceiverCounts {
     question.words.push(kind, name);
     question.nameBytes += name.length;
     return place;
-  }
-
-  /** Calls `listener` once. Call this directly after `add`. */
-  listen(listener: (sums: readonly number[]) => void): void {
-    const question = this.#question();
-    question.listeners.push(listener);
-    if (question.nameBytes > nameBytesMax) this.#ask(question);
   }
 
   #question(): Question {
@@ -66,12 +72,18 @@ export class ReceiverCounts {
     void askOtherNodes(call, [countReceiversCommand.name, ...words]).then((answers) => {
       const sums = Array.from({ length: places.size }, () => 0);
       for (const answer of answers) {
-        // A node of an older build doesn't know the question, and replies with an error.
         for (const [place, element] of [...elementsOf(answer)].entries()) {
           sums[place] = (sums[place] ?? 0) + Math.max(0, numberOf(element));
         }
       }
-      for (const listener of listeners) listener(sums);
+      const isComplete = errorIn(answers) === undefined;
+      for (const listener of listeners) listener(isComplete ? sums : undefined);
     });
   }
+}
+
+function hasRoomFor({ places, nameBytes }: Question, channels: readonly CountedChannel[]): boolean {
+  const { countedChannelsMax, countedNameBytesMax } = forwardingLimits;
+  const bytes = channels.reduce((sum, { name }) => sum + name.length, nameBytes);
+  return places.size + channels.length <= countedChannelsMax && bytes <= countedNameBytesMax;
 }

@@ -8,6 +8,8 @@ export const mayCrash = Buffer.from(
   '-UNKNOWN a node failed while it executed this command, so it is not repeated: see the log of the leader\r\n',
 );
 export const notServed = Buffer.from(messages.CLUSTER_DOWN);
+export const refusedByNode = (node: string): Buffer =>
+  Buffer.from(`-TRYAGAIN The node ${node} is too busy for this command\r\n`);
 export const noRoomForReplies = Buffer.from(
   '-BUSY this node has no room for a long reply, because other clients do not read theirs: try again later\r\n',
 );

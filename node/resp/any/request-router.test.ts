@@ -274,11 +274,16 @@ describe('a command for a shard without a leader', () => {
 });
 
 describe('a command for a certain node', () => {
-  it('has no reply if the node does not know it, because it is older', async () => {
+  afterEach(() => {
+    laterMs = 0;
+  });
+
+  it('gets an error if the node refuses it until the deadline', async () => {
     const connection: RequestConnection = {
       ...{ closed: false, unsentBytes: 0, answerRequest: () => {} },
       ...{ peer: incarnation('demo-1/ab12'), flush: () => {} },
       forward: (number) => {
+        laterMs += 4_000;
         const answer = { outcome: 'not-executed', replies: new Uint8Array(0) } as const;
         setImmediate(() => router.onAnswer(connection, number, answer));
       },
@@ -297,6 +302,6 @@ describe('a command for a certain node', () => {
     const replies = await new Promise<Uint8Array>((resolve) => {
       router.send({ ...request, node, writes: false, onReplies: resolve });
     });
-    expect(replies).to.have.length(0);
+    expect(Buffer.from(replies).toString()).to.match(/^-TRYAGAIN The node demo-1 /);
   });
 });

@@ -25,8 +25,9 @@ import { externalAddressesOf } from '../external-addresses.ts';
 import type { Services } from '../resp-context.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
+import { mustAwaitBacklog } from './peer-backlog.ts';
 import { ReceiverCounts } from './receiver-counts.ts';
-import { lostTwice, mayCrash, noRoomForReplies, notServed, outOfMemory } from './request-errors.ts';
+import { lostTwice, mayCrash, outOfMemory } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
 import { repliesTooLong } from './too-long-replies.ts';
@@ -37,8 +38,8 @@ export interface ClientRequest {
   readonly firstSlot: number;
   readonly lastSlot: number;
   /**
-   * The node that executes the commands. If it is gone or doesn't know them, there are no replies. Undefined:
-   * the leader of the slots.
+   * The node that executes the commands. Without a connection to it, there are no replies. If it refuses
+   * them until the deadline, the replies are errors. Undefined: the leader of the slots.
    */
   readonly node?: string | undefined;
   /** Whole commands in the Redis protocol. */
@@ -220,10 +221,7 @@ export class RequestRouter implements Forwarding {
       this.#giveUp(routed);
       return;
     }
-    if (
-      connection === undefined ||
-      connection.unsentBytes > forwardingLimits.forwardUnsentBytesMax
-    ) {
+    if (connection === undefined || mustAwaitBacklog(connection, routed.commands)) {
       this.#retry(routed);
       return;
     }
@@ -300,8 +298,7 @@ export class RequestRouter implements Forwarding {
         this.#retry(routed);
         return;
       case 'not-executed':
-        if (routed.request.node === undefined) this.#retry(routed);
-        else this.#end(routed, nothing);
+        this.#retry(routed);
         return;
       default:
         unreachable(outcome);
@@ -375,10 +372,7 @@ export class RequestRouter implements Forwarding {
   }
 
   #giveUp(routed: RoutedRequest): void {
-    // Long replies must not get -CLUSTERDOWN, because it counts as a redirect. The reads would be sent again
-    // one by one, and the leader would copy each reply.
-    const refusal = routed.replyBytes > 0 ? noRoomForReplies : notServed;
-    this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : refusal);
+    this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : routed.refusal);
   }
 
   /** If the writes certainly did not happen, another session can execute them. */
@@ -433,8 +427,9 @@ export class RequestRouter implements Forwarding {
       reads.set(number, true);
       return;
     }
-    if (from.unsentBytes > forwardingLimits.forwardUnsentBytesMax) {
+    if (mustAwaitBacklog(from, request.commands)) {
       from.answerRequest(number, { outcome: 'not-executed', replies: nothing });
+      network?.requestFlush(from);
       return;
     }
     let isAnswered = false;

@@ -6,7 +6,13 @@ import type {
   ForwardedRequest,
 } from '../../replication/peers/forwarded-messages.ts';
 import { replyEnd } from './reply-end.ts';
-import { repliesLost, unknownOutcome } from './request-errors.ts';
+import {
+  noRoomForReplies,
+  notServed,
+  refusedByNode,
+  repliesLost,
+  unknownOutcome,
+} from './request-errors.ts';
 import type { Requester } from './request-executor.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
 
@@ -81,6 +87,15 @@ export class RoutedRequest implements ForwardedRequest, Requester {
   /** The error if the writes may have happened. */
   get unknownOutcome(): Buffer {
     return this.replyBytes > 0 ? repliesLost : unknownOutcome;
+  }
+
+  /** The error if no attempt has succeeded until the deadline. */
+  get refusal(): Buffer {
+    // Long replies must not get -CLUSTERDOWN, because it counts as a redirect. The reads would be sent again
+    // one by one, and the leader would copy each reply.
+    if (this.replyBytes > 0) return noRoomForReplies;
+    const { node } = this.request;
+    return node === undefined ? notServed : refusedByNode(node);
   }
 
   /** Only single reads and transactions are repeated here. The sender separates the reads of a longer request. */

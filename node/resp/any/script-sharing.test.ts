@@ -115,5 +115,11 @@ describe('scripts that clients run by their SHA-1', () => {
     // The node has started again.
     connected = [incarnation('a/2222222222222222')];
     expect(await share()).to.deep.equal(['a EXISTS']);
+    connected = [incarnation('a/3333333333333333')];
+    for (const refusal of ['-TRYAGAIN', '-OOM', '-UNKNOWN']) {
+      answers.push('*1\r\n:0\r\n', `${refusal} text\r\n`);
+      expect(await share()).to.deep.equal(['a EXISTS', 'a LOAD']);
+      nowMs += 10_000;
+    }
   });
 });

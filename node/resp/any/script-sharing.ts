@@ -67,7 +67,8 @@ export class ScriptSharing {
       const source = exists[index] === ':0' ? scripts.findSource(sha) : undefined;
       if (source === undefined) continue;
       const loaded = await this.#ask(node, ['LOAD', Buffer.from(source, 'latin1')]);
-      if (loaded.length === 0) return false;
+      // ERR rejects the script itself, so another attempt would not help.
+      if (!/^(\$|-ERR )/.test(Buffer.from(loaded).toString('latin1'))) return false;
     }
     return true;
   }

@@ -83,14 +83,20 @@ const get: Subcommand = {
 const eventParameter = 'notify-keyspace-events';
 const letters = 'Ag$lshzxeKEtmdn';
 
-async function setEventTypes({ ask, notifications }: Services, types: string): Promise<void> {
+const notShared = `TRYAGAIN Some nodes have not confirmed the new ${eventParameter} yet`;
+
+/** Returns whether all threads and all connected nodes have confirmed the change. */
+async function setEventTypes(services: Services, types: string): Promise<boolean> {
+  const { ask, engine, notifications } = services;
   let change = notifications.eventTypes.next(types);
-  const answers = await ask({ kind: 'event-types', change });
+  let answers = await ask({ kind: 'event-types', change });
   const latest = Math.max(...answers.map(({ eventTypes }) => eventTypes?.number ?? 0));
-  if (latest <= change.number) return;
-  // This node has just started, and didn't know the change that counted until now.
-  change = notifications.eventTypes.next(types, latest);
-  await ask({ kind: 'event-types', change });
+  if (latest > change.number) {
+    // This node has just started, and didn't know the change that counted until now.
+    change = notifications.eventTypes.next(types, latest);
+    answers = await ask({ kind: 'event-types', change });
+  }
+  return answers.filter(({ isShared }) => isShared).length === engine.arena.options.threads;
 }
 
 const set: Subcommand = {
@@ -116,7 +122,9 @@ const set: Subcommand = {
         `ERR CONFIG SET failed (possibly related to argument '${eventParameter}') - Invalid event class character. Use '${letters}'.`,
       );
     }
-    return setEventTypes(services, types).then(() => reply.ok());
+    return setEventTypes(services, types).then((isShared) =>
+      isShared ? reply.ok() : reply.error(notShared),
+    );
   },
 };
 

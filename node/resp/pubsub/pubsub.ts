@@ -181,17 +181,20 @@ export class PubSub {
     for (const publication of kept) this.#send(publication);
   }
 
-  /** Publishes a message now, and returns its subscribers on this node. -1: as for `CountReceivers`. */
-  publish(publication: Publication): number {
+  /**
+   * Publishes a message now, and returns its subscribers on this node. -1: as for `CountReceivers`.
+   * `isDropped`: a connected node doesn't get it. Only the replication home knows that.
+   */
+  publish(publication: Publication): { receivers: number; isDropped: boolean } {
     const { channel, isSharded } = publication;
     const receivers = this.interest.countReceivers(channel, isSharded);
-    if (receivers >= 0) this.#send(publication);
-    return receivers;
+    const isDropped = receivers >= 0 && !this.#send(publication);
+    return { receivers, isDropped };
   }
 
-  #send(publication: Publication): void {
+  #send(publication: Publication): boolean {
     this.#sendToThreads(publication, this.#options.thread !== replicationHome);
-    this.#broadcast(publication);
+    return this.#broadcast(publication);
   }
 
   /** Publishes the event of a key that this node leads. `channel` has one character for each byte. */
@@ -217,17 +220,19 @@ export class PubSub {
     this.#row?.add('deliveredBytes', bytes);
   }
 
-  #broadcast(publication: Publication): void {
+  /** Returns false if the message is dropped for a connected node. */
+  #broadcast(publication: Publication): boolean {
     const { network } = this;
-    if (network === undefined) return;
+    if (network === undefined) return true;
     // Clients that write don't wait for slow nodes, so their events must leave room for other messages.
     if (publication.eventOf !== undefined && network.isSlow) {
       this.#row?.add('droppedMessages', 1);
-      return;
+      return false;
     }
     const lost = network.broadcast(publication);
     if (lost > 0) this.#row?.add('droppedMessages', lost);
     if (network.isSlow && this.#row?.get('slowNodes') === 0) this.#awaitNodes(network);
+    return lost === 0;
   }
 
   /** Lets all publishers of this node wait until the other nodes have taken their messages. */

@@ -37,6 +37,8 @@ export interface AnyNodes extends AsyncDisposable {
   breakConnections(): void;
   /** No other node has a connection to this one any more. */
   disconnect(node: number): void;
+  /** Sets the unsent bytes that a connection reports. Its messages still arrive. */
+  setBacklog(ends: { readonly from: number; readonly to: number }, bytes: number): void;
 }
 
 export interface SplitSlots {
@@ -123,6 +125,9 @@ export async function serveAny(count: number, options: AnyOptions = {}): Promise
       for (const link of old) link.close();
     },
     disconnect: (node) => void gone.add(node),
+    setBacklog: ({ from, to }, bytes) => {
+      linkOf(from, to).unsentBytes = bytes;
+    },
     [Symbol.asyncDispose]: async () => {
       for (const served of nodes) await served[Symbol.asyncDispose]();
     },
@@ -144,7 +149,7 @@ const incarnationOf = (node: number): Incarnation =>
 /** One direction of a connection: messages go to the node at the other end. */
 class Link implements RequestConnection {
   closed = false;
-  readonly unsentBytes = 0;
+  unsentBytes = 0;
   readonly peer: Incarnation;
   other: Link | undefined;
   readonly #receiver: () => Forwarding | undefined;
