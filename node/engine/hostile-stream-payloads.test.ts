@@ -1,32 +1,8 @@
 /** Deleted entries in a payload of RESTORE need no memory, so that memory does not limit their work. */
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { sealPayload } from './testing/dump-payload.ts';
+import { bytesOf, compressParts, type Part, sealPayload } from './testing/dump-payload.ts';
 import { expectNoLeak, frame, makeHarness, runBytes } from './testing/engine-harness.ts';
-
-/** Some bytes, and how often they occur. */
-type Part = readonly [bytes: readonly number[], times: number];
-
-function bytesOf(number: number): number[] {
-  return [number >>> 24, (number >> 16) & 255, (number >> 8) & 255, number & 255];
-}
-
-/** Returns a string of an RDB file, compressed with LZF. */
-function compress(parts: readonly Part[]): number[] {
-  const packed: number[] = [];
-  let length = 0;
-  for (const [bytes, times] of parts) {
-    packed.push(bytes.length - 1, ...bytes);
-    length += bytes.length * times;
-    for (let left = bytes.length * (times - 1); left > 0; ) {
-      // A repetition has 9 to 264 bytes.
-      const repeated = left > 264 ? 200 : left;
-      packed.push(0xe0, repeated - 9, bytes.length - 1);
-      left -= repeated;
-    }
-  }
-  return [0xc3, 0x80, ...bytesOf(packed.length), 0x80, ...bytesOf(length), ...packed];
-}
 
 /** Returns a stream whose listpacks have only deleted entries. The name has at least 16 KiB. */
 function makePayload(sizes: { packs: number; entries: number; nameBytes: number }): Buffer {
@@ -41,7 +17,7 @@ function makePayload(sizes: { packs: number; entries: number; nameBytes: number 
     [[255], 1],
   ];
   const length = parts.reduce((sum, [bytes, times]) => sum + bytes.length * times, 6);
-  const listpack = compress([[[...bytesOf(length).reverse(), 255, 255], 1], ...parts]);
+  const listpack = compressParts([[[...bytesOf(length).reverse(), 255, 255], 1], ...parts]);
   const pack = Buffer.from([16, ...Buffer.alloc(16), ...listpack]);
   const all = Array.from({ length: packs }, () => pack);
   return sealPayload(Buffer.concat([Buffer.from([15, packs]), ...all, Buffer.alloc(4)]));

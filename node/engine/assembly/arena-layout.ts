@@ -291,6 +291,8 @@ export class Thread {
   scriptNewBytes: u32;
   /** 1: the call has written to a shard without other replicas, so no rollback undoes all of its writes. */
   hasFinalWrites: u32;
+  /** 1: RESTORE had no memory to unpack or check its payload. */
+  lacksBuffer: u32;
 }
 
 /** The structure `Thread` ends before this address. */

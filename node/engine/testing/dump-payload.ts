@@ -112,3 +112,27 @@ export function streamPayload(
     Buffer.concat([Buffer.from([21, 1]), encodeStreamNode(entries), ...head.map(encodeNumber)]),
   );
 }
+
+/** Some bytes, and how often they occur. */
+export type Part = readonly [bytes: readonly number[], times: number];
+
+export function bytesOf(number: number): number[] {
+  return [number >>> 24, (number >> 16) & 255, (number >> 8) & 255, number & 255];
+}
+
+/** Returns a string of an RDB file, compressed with LZF. */
+export function compressParts(parts: readonly Part[]): number[] {
+  const packed: number[] = [];
+  let length = 0;
+  for (const [bytes, times] of parts) {
+    packed.push(bytes.length - 1, ...bytes);
+    length += bytes.length * times;
+    for (let left = bytes.length * (times - 1); left > 0; ) {
+      // A repetition has 9 to 264 bytes.
+      const repeated = left > 264 ? 200 : left;
+      packed.push(0xe0, repeated - 9, bytes.length - 1);
+      left -= repeated;
+    }
+  }
+  return [0xc3, 0x80, ...bytesOf(packed.length), 0x80, ...bytesOf(length), ...packed];
+}

@@ -6,14 +6,12 @@ import {
   COLLECTION_BYTES_MAX,
   LISTED_BYTES_MAX,
   LISTED_ELEMENTS_MAX,
-  MESSAGE_BAD_DATA,
-  MESSAGE_BAD_DATA_LENGTH,
   PAYLOAD_OVERHEAD_BYTES,
 } from '../generated/constants';
 import { numberScratch, Thread } from '../arena-layout';
-import { countValueWork, fail, failOutOfMemory, PROCEED } from '../commands/command-access';
+import { countValueWork, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { LISTPACK_END, LISTPACK_HEADER_BYTES, skipTail } from '../commands/listpack';
-import { findString, readLength } from '../commands/rdb-strings';
+import { failPayload, findString, readLength } from '../commands/rdb-strings';
 import { copyBytes } from '../memory/bytes';
 import { parseDouble } from '../resp/double';
 import { isStreamInPayload, readStream, storeRestoredStream } from '../streams/restore-stream';
@@ -149,7 +147,7 @@ function restoreWithin(thread: Thread, payload: usize, end: usize, expiryMs: i64
   if (writer.isLong == TOO_LONG_STREAM) done = failLongStream(thread);
   else if (writer.isLong && room < ROOM_MAX) done = NEEDS_ROOM;
   else if (writer.isLong) done = failLongCollection(thread);
-  else if (!isRead) done = fail(thread, MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH);
+  else if (!isRead) done = failPayload(thread);
   else done = storeRestored(thread, target, page, <u32>(writer.at - page), expiryMs);
   dropBlob(thread, page);
   return done;
@@ -162,7 +160,7 @@ function storeRestored(thread: Thread, target: Target, page: usize, bytes: u32, 
   if (elements > LISTED_ELEMENTS_MAX / width) return failLongList(thread);
   if (hasLongElement(target.type, page, page + bytes)) return failLongCollection(thread);
   if (target.type != TYPE_LIST && !isUnique(thread, page, page + bytes, width, elements)) {
-    return fail(thread, MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH);
+    return failPayload(thread);
   }
   return storeAsOnly(thread, target, page, bytes, expiryMs);
 }
@@ -197,7 +195,10 @@ function storeAsOnly(thread: Thread, target: Target, page: usize, bytes: u32, ex
 /** Whether no field or member occurs twice. Also returns false if there is no memory to check it. */
 function isUnique(thread: Thread, from: usize, end: usize, width: u32, elements: u32): bool {
   const table = makeTable(thread, elements);
-  if (changetype<usize>(table) == 0) return false;
+  if (changetype<usize>(table) == 0) {
+    thread.lacksBuffer = 1;
+    return false;
+  }
   for (let at = from; at < end; at = elementEnd(at, width)) addEntry(table, at, <u32>(itemEnd(at) - at));
   const unique = table.count == elements;
   freeTable(thread, table);
@@ -279,7 +280,7 @@ function restoreScored(thread: Thread, target: Target, from: usize, end: usize, 
     const ordered = orderScored(thread, list, list + elements * SCORED_BYTES, elements);
     done = storeScored(thread, target, ordered, elements, expiryMs);
   } else {
-    done = fail(thread, MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH);
+    done = failPayload(thread);
   }
   dropBlob(thread, list);
   return done;

@@ -5,8 +5,6 @@
  * CRC64. DUMP doesn't compress values. RESTORE also accepts compressed ones (LZF).
  */
 import {
-  MESSAGE_BAD_DATA,
-  MESSAGE_BAD_DATA_LENGTH,
   MESSAGE_BUSY_KEY,
   MESSAGE_BUSY_KEY_LENGTH,
   MESSAGE_INVALID_FREQUENCY,
@@ -60,7 +58,7 @@ import { failNotAnInteger } from './increments';
 import { argumentAt, argumentLength, optionAt } from './names';
 import { failValueTooLong } from './strings';
 import { setKey } from './write';
-import { findString, writeString } from './rdb-strings';
+import { failPayload, findString, writeString } from './rdb-strings';
 import { recordIn } from '../twin/hash-table';
 
 /** The format of Valkey 8.1 and Redis 7.2, and the newest one with the same strings (Valkey 9). */
@@ -195,6 +193,7 @@ function restoreKey(thread: Thread, replaces: bool, isAbsolute: bool): i32 {
   if (lifetime > 0) expiryMs = isAbsolute ? lifetime : min<i64>(lifetime, i64.MAX_VALUE - thread.nowMs) + thread.nowMs;
   const end = payload + total - FOOTER_BYTES;
   const type = total == FOOTER_BYTES ? TYPE_STRING : typeInPayload(load<u8>(payload));
+  thread.lacksBuffer = 0;
   if (type != TYPE_STRING) {
     openTarget(thread, targetOf(thread), shard, cell, 1, type);
     const done = restoreCollection(thread, payload, end, expiryMs);
@@ -204,7 +203,7 @@ function restoreKey(thread: Thread, replaces: bool, isAbsolute: bool): i32 {
   thread.address = 0;
   const isString = total > FOOTER_BYTES && load<u8>(payload) == 0;
   const blob = isString ? findString(thread, payload + 1, end) : 0;
-  if (thread.address == 0) return fail(thread, MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH);
+  if (thread.address == 0) return failPayload(thread);
   if (thread.length > header().valueBytesMax) return failValueTooLong(thread);
   const stored = setKey(thread, shard, cell, hash, slot, key, length, thread.address, thread.length, expiryMs);
   if (blob != 0) dropBlob(thread, blob);

@@ -1,8 +1,9 @@
 /** Strings in the format of RDB files, which the payloads of DUMP and RESTORE contain. */
 import { header, joinScratch, Thread } from '../arena-layout';
+import { MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH } from '../generated/constants';
 import { isInteger, parsedInteger, writeInteger } from '../resp/numbers';
 import { dropBlob, makeBuffer } from '../twin/record';
-import { countValueWork } from './command-access';
+import { countValueWork, fail, failOutOfMemory } from './command-access';
 import { unpackLzf } from './lzf';
 
 /** Writes a string, and returns its end. It has up to 5 bytes more than the text. */
@@ -72,6 +73,11 @@ export function findString(thread: Thread, at: usize, end: usize): usize {
   return 0;
 }
 
+/** Replies why a payload could not be read. */
+export function failPayload(thread: Thread): i32 {
+  return thread.lacksBuffer ? failOutOfMemory(thread) : fail(thread, MESSAGE_BAD_DATA, MESSAGE_BAD_DATA_LENGTH);
+}
+
 /** Stores a length in `thread.length`. Returns the address behind it, or 0 if it is malformed. */
 export function readLength(thread: Thread, at: usize, end: usize): usize {
   if (at >= end) return 0;
@@ -91,7 +97,10 @@ function findCompressed(thread: Thread, at: usize, end: usize): usize {
   const length = thread.length;
   if (start == 0 || packed > <u32>(end - start) || length > header().valueBytesMax) return 0;
   const blob = makeBuffer(thread, length);
-  if (blob == 0) return 0;
+  if (blob == 0) {
+    thread.lacksBuffer = 1;
+    return 0;
+  }
   // The text can be 88 times as long as the payload.
   countValueWork(thread, length);
   if (unpackLzf(start, packed, blob, length)) {
