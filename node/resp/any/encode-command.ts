@@ -1,7 +1,17 @@
 /** Encodes a command as an array of bulk strings. */
 export function encodeCommand(words: readonly (string | Uint8Array)[]): Buffer {
-  const parts: (string | Uint8Array)[] = [`*${words.length}\r\n`];
-  for (const word of words) parts.push(`$${word.length}\r\n`, word, '\r\n');
+  const parts: (string | Uint8Array)[] = [];
+  // One write of a long text is much faster than many short ones.
+  let text = `*${words.length}\r\n`;
+  for (const word of words) {
+    text += `$${word.length}\r\n`;
+    if (typeof word === 'string') text += `${word}\r\n`;
+    else {
+      parts.push(text, word);
+      text = '\r\n';
+    }
+  }
+  parts.push(text);
   let length = 0;
   for (const part of parts) length += part.length;
   const command = Buffer.allocUnsafe(length);

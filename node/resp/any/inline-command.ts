@@ -7,6 +7,7 @@ import { encodeCommand } from './encode-command.ts';
 
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 const spaces = '\0\t\n\v\f\r ';
+const blank = /[\0\t\n\v\f\r ]*/y;
 /** A word without quotes, up to a quote. A quoted part ends the word. */
 const plain = /[^\0\t\n\v\f\r "']*/y;
 const double = /"((?:\\.|[^"\\])*)"/sy;
@@ -17,10 +18,9 @@ export function splitInline(line: string): readonly string[] | undefined {
   const words: string[] = [];
   let at = 0;
   for (;;) {
-    while (at < line.length && spaces.includes(line[at] as string)) at++;
+    at = skipPattern(blank, line, at);
     if (at >= line.length) return words;
-    plain.lastIndex = at;
-    let word = plain.exec(line)?.[0] ?? '';
+    let word = line.slice(at, skipPattern(plain, line, at));
     at += word.length;
     const quote = line[at];
     if (quote === '"' || quote === "'") {
@@ -36,6 +36,13 @@ export function splitInline(line: string): readonly string[] | undefined {
     }
     words.push(word);
   }
+}
+
+/** Returns the end of the match. The sticky pattern must also match an empty text. */
+function skipPattern(pattern: RegExp, line: string, at: number): number {
+  pattern.lastIndex = at;
+  pattern.test(line);
+  return pattern.lastIndex;
 }
 
 function unescapeText(text: string): string {
