@@ -25,6 +25,11 @@ export interface EvictionFunctions {
   evictedKeys(): number;
   /** Whether full memory is no problem, because keys can be evicted. */
   evictsKeys(): boolean;
+  /**
+   * For a command that got no buffer: lets the next `waitForShard` end when eviction has made room.
+   * Returns false if no keys can be evicted.
+   */
+  parkForEviction(shard: number): boolean;
   /** Free objects in slabs. They count as free memory if keys are evicted. Otherwise 0. */
   reusableBytes(): number;
 }

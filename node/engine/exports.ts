@@ -146,6 +146,7 @@ export interface EngineExports {
   evict(thread: number, bytes: number, random: bigint, nowMs: number, monotonicMs: number): number;
   evictedKeys(): number;
   evictsKeys(): number;
+  awaitsEviction(): number;
   reusableBytes(): number;
   settleShard(thread: number, shard: number): void;
   keysOf(shard: number): number;

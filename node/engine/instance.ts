@@ -366,6 +366,10 @@ export class WasmEngine implements Engine {
     return this.#exports.reusableBytes();
   }
 
+  parkForEviction(shard: number): boolean {
+    return this.#waits.parkForEviction(shard);
+  }
+
   evictsKeys(): boolean {
     return this.#exports.evictsKeys() !== 0;
   }

@@ -1,4 +1,5 @@
 /** Runs typed operations. Copies them into the arena, and decodes their results. */
+import { keyToSlot } from '@r-db/proto/slots.ts';
 import type { Report } from './copies.ts';
 import type { EngineExports, EngineInstance } from './exports.ts';
 import { engineLimits } from './limits.ts';
@@ -117,7 +118,12 @@ export class OperationRunner {
   #batchFromBuffer(operation: Operation, nowMs: number, monotonicMs: number): OperationResult {
     const bytes = operationBytes(operation);
     const buffer = this.#exports.allocateBuffer(this.#thread, bytes);
-    if (buffer === 0) return { status: 'out-of-memory', shard: 0 };
+    if (buffer === 0) {
+      const shard = this.#exports.shardNumberOfSlot(keyToSlot(operation.key));
+      return this.#waits.parkForEviction(shard)
+        ? { status: 'park', shard, reason: ParkReason.Memory }
+        : { status: 'out-of-memory', shard };
+    }
     const results: OperationResult[] = [];
     writeOperation(this.#data, this.#bytes, buffer, operation);
     this.#runBatch(buffer, buffer + bytes, results, nowMs, monotonicMs);

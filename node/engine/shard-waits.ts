@@ -31,6 +31,15 @@ export class ShardWaits {
     this.#parked.set(shard, parked);
   }
 
+  /** `Engine.parkForEviction` */
+  parkForEviction(shard: number): boolean {
+    // Listening comes first, because another thread can make room at once.
+    const seen = this.#exports.listen(shard);
+    const waits = this.#exports.awaitsEviction() !== 0;
+    if (waits) this.park(shard, { seen, draining: false });
+    return waits;
+  }
+
   /** `Engine.waitForShard` */
   async wait(shard: number, timeoutMs: number): Promise<void> {
     const parked = this.#parked.get(shard);

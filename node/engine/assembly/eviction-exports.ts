@@ -2,10 +2,16 @@
 import { CHANGE_SWEEP } from './generated/constants';
 import { header, threadAt } from './arena-layout';
 import { evictRecords } from './eviction/evict-records';
-import { bytesToEvict, evictsKeys, reusableBytes, setEvictionPolicy, setFollowerMissing } from './eviction/memory-need';
 import { setTime } from './resp/execute';
 
-export { bytesToEvict, evictsKeys, reusableBytes, setEvictionPolicy, setFollowerMissing };
+export {
+  awaitsEviction,
+  bytesToEvict,
+  evictsKeys,
+  reusableBytes,
+  setEvictionPolicy,
+  setFollowerMissing,
+} from './eviction/memory-need';
 export { setEarlyEviction } from './eviction/early-eviction';
 
 /** `random`: a random number, which selects the sample. */

@@ -18,6 +18,7 @@ import type {
 } from '../../replication/peers/forwarded-messages.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import type { ScriptRunner } from '../../scripts/script-runner.ts';
 import { costOfCall } from '../call-cost.ts';
 import { word } from '../commands/command.ts';
@@ -125,6 +126,8 @@ class Execution implements Parked, Holder {
   #isCutOff = false;
   /** The shard of the request, and whether some of the slots now belong to another one. */
   #shard = 0;
+  /** When the request stops waiting for eviction, monotonic milliseconds; 0: it has not waited. */
+  #roomUntilMs = 0;
   #isDivided = false;
   /** Waits for the shard, or for the next event-loop turn. */
   #waits = false;
@@ -245,6 +248,7 @@ class Execution implements Parked, Holder {
     scripts.permission = permission;
     if (stop === undefined) {
       this.#abandon(id);
+      if (engine.parkForEviction(this.#shard)) return this.#park(this.#shard, ParkReason.Memory);
       this.#failure = 'no-memory';
       return true;
     }
@@ -443,6 +447,10 @@ class Execution implements Parked, Holder {
       this.parkedUntilMs = clock.monotonicMs() + promiseMs() * promises;
     }
     this.#waitsForMemory = reason === ParkReason.Memory;
+    if (this.#waitsForMemory) {
+      this.#roomUntilMs ||= clock.monotonicMs() + serverLimits.roomPatienceMs;
+      this.parkedUntilMs = this.#roomUntilMs;
+    }
     if (parking.park(this, shard, reason === ParkReason.Frozen)) {
       this.#waits = true;
       return false;

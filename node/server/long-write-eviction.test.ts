@@ -1,0 +1,51 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { type Engine, ParkReason } from '../engine/types.ts';
+import { Evictor } from './evictor.ts';
+import { Sweeper } from './sweeper.ts';
+import { RawClient } from './testing/raw-client.ts';
+import { serveAny } from './testing/serve-any.ts';
+
+const options = { shards: 2, budgetBytes: 32 << 20, valueBytesMax: 4 << 20 };
+const longBytes = 3_000_000;
+
+/** The tag belongs to shard 1. */
+function setValue(engine: Engine, key: number, bytes: number) {
+  const write = { kind: 'set', key: Buffer.from(`{a}${key}`), value: Buffer.alloc(bytes) } as const;
+  return engine.batch([write], Date.now(), 1)[0];
+}
+
+function fillCache(engine: Engine): void {
+  for (let key = 0; setValue(engine, key, 100_000)?.status === 'ok'; key++);
+  engine.setEvictionPolicy('EvictLRU', 1 << 20);
+}
+
+describe('a long write whose copy has no room in a full cache', () => {
+  it('waits for eviction on the port any', async () => {
+    await using served = await serveAny(2, options);
+    const { engine, services, statistics } = served.nodes[1] ?? expect.fail('no node');
+    fillCache(engine);
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const reply = client.command('SET', '{a}', 'v'.repeat(longBytes)).line();
+    while (statistics.sum('parked') === 0) {
+      expect(await Promise.race([reply, nextTurn()])).to.equal(undefined);
+    }
+    const followerFreeBytes = () => undefined;
+    const evictor = new Evictor({ ...services, engine, policy: 'EvictLRU', followerFreeBytes });
+    const sweeper = new Sweeper({ ...services, engine, thread: 0, threads: 1 });
+    await using stack = new AsyncDisposableStack();
+    for (const one of [evictor, sweeper]) stack.defer(() => one.stop());
+    expect(await reply).to.equal('+OK');
+  });
+
+  it('waits at its own shard as an operation of gRPC, unless nothing is evicted', async () => {
+    await using served = await serveAny(1, options);
+    const { engine } = served.nodes[0] ?? expect.fail('no node');
+    fillCache(engine);
+    const parked = { status: 'park', shard: 1, reason: ParkReason.Memory };
+    expect(setValue(engine, 0, longBytes)).to.deep.equal(parked);
+    engine.setEvictionPolicy('Refuse', 0);
+    expect(setValue(engine, 0, longBytes)?.status).to.equal('out-of-memory');
+  });
+});
