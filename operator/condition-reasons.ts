@@ -326,7 +326,7 @@ export const reasons = {
     },
     NodesUnhealthy: {
       status: true,
-      meaning: 'Pods fail, do not start, or have not been ready for a minute.',
+      meaning: 'Pods fail, do not start, reach no leader, or have not been ready for a minute.',
       action: 'Check the pods in the message with `kubectl describe pod` and `kubectl logs`.',
     },
     NodesCutOff: {

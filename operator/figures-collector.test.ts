@@ -1,3 +1,4 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { ManualScheduler } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import type { NodeFigures } from '@r-db/proto/node-figures.ts';
 import { expect } from 'chai';
@@ -75,6 +76,23 @@ describe('the figures of a cluster', () => {
     expect(await explain(0.5)).to.equal('demo-1: not ready for more than a minute');
     expect(await explain(1)).to.match(/^demo-1: .* its memory is full.* resources\.limits\.memory/);
     expect(world.condition('MemoryFull')?.message).to.include('memory budget of demo-1 is left');
+  });
+
+  it('explain at once that a node is isolated, and its pod stays', async () => {
+    const podUid = () => world.get(resourceTypes.Pod, 'demo-1').metadata.uid;
+    const before = podUid();
+    world.kubernetes.broken.add('demo-1');
+    await world.settle();
+    answers.set('demo-1', { isIsolated: true });
+    const figures = await collect();
+    await world.reconcile({ figures });
+    expect(world.reasonOf('Degraded')).to.equal('NodesUnhealthy');
+    expect(world.condition('Degraded')?.message).to.match(/^demo-1: .*reaches no leader/);
+    world.kubernetes.broken.clear();
+    await world.settle();
+    await world.reconcile({ figures });
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    expect(podUid()).to.equal(before);
   });
 
   it('have no shards until every leader has answered', async () => {

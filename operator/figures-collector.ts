@@ -93,11 +93,13 @@ export class FiguresCollector {
     const nodes = new Map<string, NodeLoad>();
     const shards = new Map<number, ShardLoad>();
     const fullStartingNodes = new Set<string>();
+    const isolatedNodes = new Set<string>();
     await eachBounded(observed.nodes, limits.requestsAtOnce, async (node) => {
       const { name, pod } = node;
       const target = isReady(pod) || isStarting(pod) ? targetOf(tools, cluster, node) : undefined;
       const answer = target && (await tools.fetchFigures(target));
       if (answer === undefined) return;
+      if (answer.isIsolated === true) isolatedNodes.add(name);
       if (!isReady(pod)) {
         if (memoryLevel(answer.memoryUsed) === 'full') fullStartingNodes.add(name);
         return;
@@ -114,6 +116,7 @@ export class FiguresCollector {
       shards: isWhole ? shards : undefined,
       nodes,
       fullStartingNodes,
+      isolatedNodes,
     };
   }
 }
@@ -134,7 +137,7 @@ function loadOf(answer: NodeFigures, pod: Pod | undefined): NodeLoad {
  */
 function statusText(figures: Figures | undefined): string {
   if (figures === undefined) return '';
-  const { shards, nodes, fullStartingNodes = [] } = figures;
+  const { shards, nodes, fullStartingNodes = [], isolatedNodes = [] } = figures;
   const levels = [...nodes]
     .map(([node, { memoryUsed, isDiskFailing, isCutOff }]) =>
       [node, memoryLevel(memoryUsed), isDiskFailing, isCutOff].join(' '),
@@ -142,5 +145,6 @@ function statusText(figures: Figures | undefined): string {
     .sort();
   const data = sumShards(shards);
   const amounts = data === undefined ? '' : `${roundFigure(data.keys)} ${roundFigure(data.bytes)}`;
-  return [amounts, memoryText(nodes), ...levels, ...[...fullStartingNodes].sort()].join();
+  const unready = [...fullStartingNodes, ...[...isolatedNodes].map((node) => `${node} isolated`)];
+  return [amounts, memoryText(nodes), ...levels, ...unready.sort()].join();
 }

@@ -56,6 +56,8 @@ export interface Observed {
   /** An operator has created the StatefulSet of this name, but no cluster owns it any more. */
   readonly hasOrphanedSet: boolean;
   readonly configMap: KubernetesObject | undefined;
+  /** The PodDisruptionBudget allows no eviction of a ready pod. */
+  readonly isBudgetClosed: boolean;
   /** The Services for clients outside of Kubernetes, by name. */
   readonly externalServices: ReadonlyMap<string, KubernetesObject>;
   /** Claims for the volumes of nodes. Some can belong to an earlier cluster of this name. */
@@ -77,9 +79,10 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   const key = keyOf(cluster);
   const { namespace } = key;
   const names = objectNames(key.name);
-  const [statefulSet, configMap, services, claims, pods, leases] = await Promise.all([
+  const [statefulSet, configMap, budget, services, claims, pods, leases] = await Promise.all([
     view.get(resourceTypes.StatefulSet, { namespace, name: names.statefulSet }),
     view.get(resourceTypes.ConfigMap, { namespace, name: names.configMap }),
+    view.get(resourceTypes.PodDisruptionBudget, { namespace, name: names.disruptionBudget }),
     view.listOfCluster(resourceTypes.Service, key),
     view.listOfCluster(resourceTypes.PersistentVolumeClaim, key),
     view.listOfCluster(resourceTypes.Pod, key),
@@ -99,6 +102,7 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
       controllerOf(statefulSet) === undefined &&
       annotationOf(statefulSet, annotations.templateHash) !== undefined,
     configMap: ownConfigMap,
+    isBudgetClosed: budget?.spec?.['maxUnavailable'] === 0,
     externalServices: new Map(
       services
         .filter((one) => isOwn(cluster, one) && isExternalService(one))

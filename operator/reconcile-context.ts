@@ -58,6 +58,8 @@ export interface Figures {
   readonly nodes: ReadonlyMap<string, NodeLoad>;
   /** Nodes whose memory is full before they are ready. */
   readonly fullStartingNodes?: ReadonlySet<string>;
+  /** Nodes that reach no leader, although leaders serve. */
+  readonly isolatedNodes?: ReadonlySet<string>;
 }
 
 export type ShardLoad = Omit<ShardFigures, 'shard'>;

@@ -24,6 +24,8 @@ export interface NodeFigures {
   readonly isDiskFailing?: boolean;
   /** The node could not renew its Lease for as long as that is valid. Missing: it could. */
   readonly isCutOff?: boolean;
+  /** The node is not ready, because it reaches no leader although leaders serve. */
+  readonly isIsolated?: boolean;
   /** The shards that the node leads. */
   readonly led: readonly ShardFigures[];
 }
@@ -61,6 +63,7 @@ export function parseFigures(text: string): NodeFigures | undefined {
     ...(splitsShards === true ? { splitsShards } : {}),
     ...(isDiskFailing === true ? { isDiskFailing } : {}),
     ...(isCutOff === true ? { isCutOff } : {}),
+    ...(json['isIsolated'] === true ? { isIsolated: true } : {}),
     led: shards,
   };
 }

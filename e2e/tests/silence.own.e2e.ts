@@ -15,7 +15,7 @@ import {
   type Findings,
   waitUntilLeadersReturn,
 } from '../support/fault-scenario.ts';
-import { kubectl } from '../support/kubectl.ts';
+import { kubectl, wait } from '../support/kubectl.ts';
 import { type Pod, signalPod } from '../support/pods.ts';
 import { ledBy } from '../support/shards.ts';
 
@@ -116,6 +116,26 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
     await silence('messages of the peers to a leader lost for 10 s', (pod) =>
       cutFromPeers(pod, 'in'),
     );
+  });
+
+  it('a node that stays cut from its peers is not ready until the cut ends', async () => {
+    await waitUntilLeadersReturn(three);
+    const [pod, ...others] = await nodePods(three.namespace, three.name);
+    if (pod === undefined) throw new Error('the cluster has no pods');
+    const inNamespace = ['-n', three.namespace];
+    const nameOf = ({ metadata }: Pod) => `pod/${metadata.name}`;
+    const cluster = [...inNamespace, `rdb/${three.name}`];
+    await cutFromPeers(pod, 'both');
+    await wait('condition=Ready=false', 60, ...inNamespace, nameOf(pod));
+    await wait(
+      'jsonpath={.status.conditions[?(@.type=="Degraded")].reason}=NodesUnhealthy',
+      30,
+      ...cluster,
+    );
+    await wait('condition=Ready', 0, ...inNamespace, ...others.map(nameOf));
+    await heal();
+    await wait('condition=Ready', 15, ...inNamespace, nameOf(pod));
+    await wait('condition=InSync', 60, ...cluster);
   });
 });
 

@@ -26,6 +26,7 @@ import type { NodeIdentity, Topology } from '../runtime/topology.ts';
 import type { Log } from './agent-log.ts';
 import { deriveTopology } from './derive-topology.ts';
 import { EventCounters, type EventStatistics, logEvent } from './event-counters.ts';
+import { IsolationWatch } from './isolation-watch.ts';
 import { KnownNodes } from './known-nodes.ts';
 import { limits } from './limits.ts';
 import { NodeLease, type NodeLeaseState } from './node-lease.ts';
@@ -82,6 +83,7 @@ export class Agent implements AsyncDisposable {
   readonly #store: SharedStore;
   readonly #nodeLease: NodeLease;
   readonly #nodes: KnownNodes;
+  readonly #isolation: IsolationWatch;
   readonly #counters = new EventCounters();
   readonly #threads: Thread[] = [];
   readonly #leases = new Map<number, ShardLeaseContent>();
@@ -131,6 +133,15 @@ export class Agent implements AsyncDisposable {
       random,
       log,
     });
+    this.#isolation = new IsolationWatch({
+      store: this.#store,
+      identity,
+      shardLeases: this.#leases,
+      minInSyncReplicas: options.minInSyncReplicas,
+      connectedNodes: async () => (await this.#askHost())?.connectedNodes,
+      scheduler,
+      log,
+    });
     this.#nodes = new KnownNodes({
       store: this.#store,
       identity,
@@ -160,6 +171,7 @@ export class Agent implements AsyncDisposable {
     this.#nodes.start();
     void this.#nodeLease.start().then((ended) => {
       this.#ended = ended;
+      this.#isolation.start();
       for (const thread of this.#threads) sendOrder(thread, { kind: 'start', ended });
     });
   }
@@ -195,6 +207,7 @@ export class Agent implements AsyncDisposable {
     const readiness = readinessOf({
       stopping: this.#stopping,
       wasReady: this.#wasReady,
+      isolation: this.#isolation.problem,
       nodeLease: this.#nodeLease.state,
       watchReady: this.#watchReady,
       self: identity,
@@ -206,6 +219,10 @@ export class Agent implements AsyncDisposable {
     });
     this.#wasReady ||= readiness.ready;
     return readiness;
+  }
+
+  get isIsolated(): boolean {
+    return this.#isolation.problem !== undefined;
   }
 
   statistics(): AgentStatistics {
@@ -287,6 +304,7 @@ export class Agent implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#nodeLease[Symbol.dispose]();
     this.#nodes[Symbol.dispose]();
+    this.#isolation[Symbol.dispose]();
     for (const { orders, serving } of this.#threads) {
       orders.close();
       if (Symbol.asyncDispose in serving) await serving[Symbol.asyncDispose]();

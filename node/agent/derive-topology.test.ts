@@ -115,6 +115,7 @@ describe('readiness', () => {
   const ready = {
     stopping: false,
     wasReady: false,
+    isolation: undefined,
     nodeLease: { kind: 'held' },
     watchReady: true,
     self: member('demo-0'),
@@ -176,5 +177,10 @@ describe('readiness', () => {
       ready: false,
       reasons: ['shutting down'],
     });
+  });
+
+  it('ends while the node is isolated', () => {
+    const readiness = readinessOf({ ...ready, wasReady: true, isolation: 'no leader' });
+    expect(readiness).to.deep.equal({ ready: false, reasons: ['no leader'] });
   });
 });

@@ -43,6 +43,15 @@ export const limits = {
   questionTimeoutMs: 1_500,
   /** Simultaneous queries to the replication home. One operator sends one at a time. */
   questionsMax: 16,
+  /** Time between checks for isolation. A node that reaches a leader is ready again after it. */
+  isolationCheckMs: 1_000,
+  /** A node stays ready at least this long without a leader, so new connections don't count. */
+  isolatedAfterMs: 5_000,
+  /** A node that reaches no leader reads the node Leases of this many leaders, with this pause. */
+  witnessesMax: 3,
+  witnessReadMs: 2_000,
+  /** After this many reads without a renewal, those Leases have expired. */
+  witnessReadsMax: 30,
   /** A shutdown that takes longer logs what it waits for. Hand-overs normally take milliseconds. */
   slowShutdownMs: 10_000,
   /**

@@ -11,8 +11,10 @@ export interface Readiness {
 
 export interface ReadinessInput {
   readonly stopping: boolean;
-  /** The node was ready before. It then stays ready until shutdown, even if the store fails. */
+  /** The node was ready before. Only shutdown and isolation end that, but no fault of the store. */
   readonly wasReady: boolean;
+  /** Why the node is isolated from the leaders; undefined: it is not. */
+  readonly isolation: string | undefined;
   readonly nodeLease: NodeLeaseState;
   readonly watchReady: boolean;
   readonly self: Member;
@@ -34,6 +36,7 @@ export function readinessOf(input: ReadinessInput): Readiness {
 
 function reasonsOf(input: ReadinessInput): string[] {
   if (input.stopping) return ['shutting down'];
+  if (input.isolation !== undefined) return [input.isolation];
   if (input.wasReady) return [];
   const { nodeLease } = input;
   if (nodeLease.kind === 'waiting') return [nodeLease.reason];

@@ -1,7 +1,6 @@
 /**
  * The HTTP server of the metrics port: /metrics, /healthz and /readyz, and for the operator
- * /replicas and /figures. No answer depends on the API server, on other nodes, or on the role of
- * this one.
+ * /replicas and /figures. No answer waits for the API server or for other nodes.
  */
 import type { Server } from 'node:http';
 import { metricsKeptMs } from '@r-db/kubernetes/limits.ts';

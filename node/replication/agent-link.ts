@@ -41,6 +41,7 @@ export type FromHost =
       readonly question: number;
       readonly replicas: readonly ReplicaState[];
       readonly followers: readonly FollowerState[];
+      readonly connectedNodes: readonly string[];
     }
   /**
    * All shards have stopped. This node has handed over or left every shard where that was possible.
@@ -49,7 +50,7 @@ export type FromHost =
 
 export interface FollowOrdersOptions {
   readonly link: HostLink;
-  readonly host: Pick<ShardHost, 'start' | 'shutdown' | 'replicas' | 'followers'>;
+  readonly host: Pick<ShardHost, 'start' | 'shutdown' | 'replicas' | 'followers' | 'network'>;
   /** Opens the port for other nodes. */
   readonly startServers: () => void;
 }
@@ -72,6 +73,7 @@ export function followOrders({ link, host, startServers: listen }: FollowOrdersO
           question,
           replicas: host.replicas(),
           followers: host.followers(),
+          connectedNodes: host.network?.links.map(({ node }) => node) ?? [],
         });
         return;
       }

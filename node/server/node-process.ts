@@ -375,6 +375,7 @@ export class NodeProcess {
       splitsShards: true,
       ...(this.#statistics.sum('diskFailing') > 0 && { isDiskFailing: true }),
       ...(nodeLeaseAgeMs > nodeLeaseDurationSeconds * 1_000 && { isCutOff: true }),
+      ...(this.#agent.isIsolated && { isIsolated: true }),
       led,
     });
   }

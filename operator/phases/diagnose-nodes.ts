@@ -82,6 +82,10 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
     const since = state === undefined ? '' : ` since ${timeText(state.sinceMs)}`;
     return { reason: 'HostsLost', text: hostText(host, since) };
   }
+  if (context.figures?.isolatedNodes?.has(pod.metadata.name)) {
+    const advice = 'Check the network between the pods';
+    return { reason: 'NodesUnhealthy', text: `not ready, because it reaches no leader. ${advice}` };
+  }
   if (text === undefined) return undefined;
   const claimText = host === undefined ? await explainClaim(context, pod) : undefined;
   if (claimText !== undefined) return { reason: 'NodesUnhealthy', text: claimText };

@@ -83,6 +83,20 @@ describe('evictions', () => {
     expect(selector()).to.contain('["demo-1"]');
   });
 
+  it('stay impossible for an isolated node’s peers, because it gets ready before it is in sync', async () => {
+    world.create({ replicationFactor: 3, shards: 1 });
+    await world.settle();
+    world.kubernetes.cutOffFollowers.add('demo-1');
+    await world.settle();
+    world.kubernetes.broken.add('demo-1');
+    await world.settle();
+    expect(most()).to.equal(0);
+    world.kubernetes.broken.clear();
+    world.kubernetes.cutOffFollowers.clear();
+    await world.settle();
+    expect(most()).to.equal(1);
+  });
+
   it('wait while no shard can spare a copy, and name the missing nodes', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

@@ -72,13 +72,16 @@ function planEvictionsOfCopies(
     return content === undefined || (inSync > 0 && inSync <= needed) ? [shard] : [];
   });
   if (away.length === 0) return planEvictionsOfReadyPods(observed, tight);
-  if (tight.length > 0) return { maxUnavailable: 1, blockers: away, shards: tight };
+  if (tight.length > 0) {
+    // An isolated pod gets ready again before it is in sync. That must not allow an eviction.
+    return { maxUnavailable: observed.isBudgetClosed ? 0 : 1, blockers: away, shards: tight };
+  }
   // Before any node is ready, there is no data to protect and no reason to change the budget.
   const isServing = away.length < nodes.length;
   return { maxUnavailable: isServing ? away.length + 1 : 1, blockers: [], shards: [] };
 }
 
-/** A pod stays ready when its copies fall out of sync, so Kubernetes doesn't count it as unavailable. */
+/** A pod can stay ready when its copies fall out of sync, so Kubernetes doesn't count it as unavailable. */
 function planEvictionsOfReadyPods(observed: Observed, tight: readonly number[]): Evictions {
   const copies = copiesOf(observed);
   const { replicationFactor } = observed.cluster.spec;
