@@ -18,7 +18,13 @@ describe('a request in frames of one byte', () => {
     const decoder = new StreamDecoder(-1);
     const messages: Buffer[] = [];
     stream.on('data', (chunk) => messages.push(...decoder.write(chunk)));
-    const call = { stream, decoder, metadata: new Metadata(), sendMessage: () => {} } as never;
+    const call = {
+      stream,
+      decoder,
+      metadata: new Metadata(),
+      sendMessage: () => {},
+      sendStatus: () => {},
+    } as never;
     const memory = new CallMemory({ bytesMax: 2 ** 20, monotonicMs: () => 0 });
     boundCall(call, memory, 2 ** 20);
     const before = memory.bytes;

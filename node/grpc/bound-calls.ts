@@ -25,6 +25,7 @@ import {
 } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
 import type { CallMemory } from './call-memory.ts';
+import { CallRefusal } from './call-refusal.ts';
 import {
   callWindowBytes,
   connectionWindowBytes,
@@ -63,7 +64,7 @@ export function insideOf(
 export function refuseCall(call: Call, error: OperationError): ServerInterceptingCall {
   const { stream } = insideOf(call);
   dropInput(stream);
-  const onReceiveMetadata = (): void => refuse(call, stream, error);
+  const onReceiveMetadata = (): void => new CallRefusal(call, stream).refuseRest(toStatus(error));
   return new ServerInterceptingCall(call, { start: (next) => next({ onReceiveMetadata }) });
 }
 
@@ -71,16 +72,19 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
  * Must be called for each new call before anything else uses it. Throws if the private fields of
  * grpc-js have changed, because a node must not run without this bound.
  */
-export function boundCall(call: Call, memory: CallMemory, messageBytesMax: number): void {
+export function boundCall(call: Call, memory: CallMemory, messageBytesMax: number): CallRefusal {
   const { stream, metadata, decoder } = insideOf(call);
+  const refusal = new CallRefusal(call, stream);
   widenWindow(stream.session);
   const requests = new RequestMemory(messageBytesMax);
   // Frames from the first read of a connection are already there.
   const waitingBytes =
     stream.readableLength + waitingChunksOf(stream).length * limits.chunkObjectBytes;
   const share = memory.openCall(bytesOf(metadata) + waitingBytes, {
-    waitsForClient: () => stream.writableLength > 0 || requests.isBegun,
-    // A refused call is already closed, but waits until its client has read the earlier answers.
+    waitsForClient: () =>
+      stream.writableLength > 0 ||
+      (refusal.isRefused ? !refusal.waitsForAnswers : requests.isBegun),
+    // A closed call can still wait until its client has read the last bytes.
     cutOff: () =>
       stream.closed ? stream.destroy() : stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM),
   });
@@ -90,21 +94,21 @@ export function boundCall(call: Call, memory: CallMemory, messageBytesMax: numbe
   if (share === undefined) {
     dropInput(stream);
     // grpc-js must begin the call before it can be refused.
-    process.nextTick(() => refuse(call, stream));
-    return;
+    process.nextTick(() => refusal.refuseRest(noRoom));
+    return refusal;
   }
   stream.once('close', () => share.close());
   // A client can fill its window while the call reads nothing, so chunks count from their arrival.
   stream.push = (chunk: Buffer | null) => {
-    if (chunk === null || (!refused.has(stream) && share.reserve(chunk.length))) {
+    if (chunk === null || (!refusal.isRefused && share.reserve(chunk.length))) {
       return pushCompactly.call(stream, chunk);
     }
-    refuse(call, stream);
+    refusal.refuseRest(noRoom);
     return false;
   };
   stream.on('data', (chunk: Buffer) => {
     share.release(chunk.length);
-    if (refused.has(stream) || !share.reserve(requests.add(chunk))) return refuse(call, stream);
+    if (refusal.isRefused || !share.reserve(requests.add(chunk))) return refusal.refuseRest(noRoom);
     for (const decode of decoders) decode.call(stream, chunk);
     decoder.readCompressFlag = copyChunks([decoder.readCompressFlag]);
     if (requests.isBegun) compactLastChunk(decoder.readPartialMessage);
@@ -123,6 +127,7 @@ export function boundCall(call: Call, memory: CallMemory, messageBytesMax: numbe
     if (bytes <= smallAnswerBytes) share.addBytes(bytes);
     else if (!share.reserve(bytes)) share.cutOff();
   };
+  return refusal;
 }
 
 /** A refused call stays open while its client reads nothing, so further chunks must not wait in it. */
@@ -163,22 +168,11 @@ export function http2ServerOf(server: Server): Http2Server {
   throw new Error('grpc-js keeps its HTTP/2 servers elsewhere now: bound-calls.ts needs them');
 }
 
-const refused = new WeakSet<ServerHttp2Stream>();
-const noRoom = operationError(
-  'OVERLOADED',
-  'the memory for gRPC calls is used up, try again later',
-  { retryAfterMs },
+const noRoom = toStatus(
+  operationError('OVERLOADED', 'the memory for gRPC calls is used up, try again later', {
+    retryAfterMs,
+  }),
 );
-
-/** Refuses a call once. More of its request can arrive before it is closed. */
-function refuse(call: Call, stream: ServerHttp2Stream, error = noRoom): void {
-  if (stream.destroyed || stream.closed || refused.has(stream)) return;
-  refused.add(stream);
-  call.sendStatus(toStatus(error));
-  // Nobody reads the rest of the request. Closing in this turn would drop the status, which isn't
-  // sent yet.
-  setImmediate(() => stream.close(constants.NGHTTP2_NO_ERROR));
-}
 
 function bytesOf(metadata: Metadata): number {
   let bytes = 0;

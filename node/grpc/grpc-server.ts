@@ -141,7 +141,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
     'grpc.enable_channelz': 0,
     interceptors: [
-      ({ path }, call) => {
+      ({ path, requestStream }, call) => {
         const needsLogin = options.users.isRequired && path.startsWith(ownServices);
         const { metadata, stream } = insideOf(call);
         const { session } = stream;
@@ -153,9 +153,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
           places.keepPlace(session.socket);
         }
         const isStranger = options.users.isRequired && !needsLogin;
-        boundCall(call, isStranger ? strangers : memory, messageBytesMax);
         reportTooLarge(call);
-        return paceCall(call, options.time);
+        const refusal = boundCall(call, isStranger ? strangers : memory, messageBytesMax);
+        const paced = paceCall(call, options.time);
+        return requestStream ? refusal.countAnswers(paced) : paced;
       },
     ],
   });
