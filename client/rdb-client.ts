@@ -236,7 +236,8 @@ export class Client implements AsyncDisposable {
   /**
    * Transfers the leadership of a shard to another node and returns the new epoch. Rejects with
    * INVALID if that node is not in sync. Rejects with SHARD_MOVING if the node can't take over now,
-   * for example because the API server does not answer; the message has the reason.
+   * for example because the API server does not answer; the message has the reason. After
+   * OUTCOME_UNKNOWN, the transfer can still happen.
    */
   async transferLeadership(
     shard: number,

@@ -27,6 +27,15 @@ describe('the transfer of a leadership', () => {
     expect(leader.handOverRefusals).to.deep.equal([]);
   });
 
+  it('reports an unknown outcome, which a later refusal would hide', async () => {
+    leader.handOverRefusals.push(
+      { message, afterMs: 0, reason: 'OUTCOME_UNKNOWN' },
+      { message, afterMs: handOverRetryMs },
+    );
+    const error = await client.transferLeadership(0, 'fake-1').catch((thrown: unknown) => thrown);
+    expect(error).to.include({ reason: 'OUTCOME_UNKNOWN' });
+  });
+
   it('is not repeated if the leader refuses after a while, and reports the reason', async () => {
     const refusal = { message, afterMs: handOverRetryMs + 20 };
     leader.handOverRefusals.push(refusal, refusal);

@@ -50,6 +50,8 @@ export async function transferLeadership(
         thrown instanceof RdbError
           ? thrown
           : errorFromCall(thrown as ServiceError, { reads: true, sent: true });
+      // The refusal of another attempt would hide that this one can still succeed.
+      if (error.reason === 'OUTCOME_UNKNOWN') throw error;
       if (error.leader !== undefined) router.topologyFollower.applyHint(error.leader);
       if (retryPolicyOf(error.reason) === 'elsewhere' && ++redirects <= redirectsAtOnceMax) {
         continue;

@@ -1,13 +1,13 @@
 /** Errors of gRPC calls, with google.rpc.ErrorInfo as real nodes send it. */
-import { Metadata } from '@grpc/grpc-js';
-import type { ReasonName } from '@r-db/proto/error-table.ts';
+import { Metadata, status } from '@grpc/grpc-js';
+import { errorTable, type ReasonName } from '@r-db/proto/error-table.ts';
 import { ErrorInfo } from '@r-db/proto/generated/google/rpc/error_details.ts';
 import { Status } from '@r-db/proto/generated/google/rpc/status.ts';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 
 /** The error of a refused transfer of leadership. */
-export const handOverError = (message: string): Error =>
-  withReason({ code: 14, details: message, reason: 'SHARD_MOVING', metadata: {} });
+export const handOverError = (message: string, reason: ReasonName = 'SHARD_MOVING'): Error =>
+  withReason({ code: status[errorTable[reason].grpc], details: message, reason, metadata: {} });
 
 /** An error with the address of the leader, if there is one. */
 export function grpcError(

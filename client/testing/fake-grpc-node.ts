@@ -73,6 +73,7 @@ export interface FakeNode {
 }
 
 export interface HandOverRefusal {
+  readonly reason?: 'OUTCOME_UNKNOWN';
   readonly message: string;
   readonly afterMs: number;
 }
@@ -189,7 +190,10 @@ export class GrpcNode implements FakeNode {
         const elsewhere = this.#elsewhere(shard);
         const refusal = this.handOverRefusals.shift();
         if (refusal !== undefined) {
-          setTimeout(() => callback(handOverError(refusal.message)), refusal.afterMs);
+          setTimeout(
+            () => callback(handOverError(refusal.message, refusal.reason)),
+            refusal.afterMs,
+          );
         } else if (elsewhere !== undefined) callback(grpcError(9, elsewhere.message, elsewhere));
         else {
           const heir = this.#cluster.nodes.findIndex(({ name }) => name === to);

@@ -207,7 +207,8 @@ describe('Cluster over gRPC', () => {
     harness.refusal.move = 'the API server does not answer';
     const order = { shard: 0, from: '', to: 'test-1' };
     const failure = await failureOf(callUnary(harness.cluster, harness.cluster.moveReplica, order));
-    expect(failure.message).to.contain('could not be requested: the API server does not answer');
+    expect(failure.reason).to.equal('OUTCOME_UNKNOWN');
+    expect(failure.message).to.contain('was not confirmed: the API server does not answer');
   });
 
   it('hands leadership over, and returns the epoch that the topology shows', async () => {
@@ -251,7 +252,7 @@ describe('Cluster over gRPC', () => {
       );
     });
     const failure = await failureOf(answer);
-    expect(failure).to.include({ code: status.UNAVAILABLE, reason: 'SHARD_MOVING' });
+    expect(failure).to.include({ code: status.ABORTED, reason: 'OUTCOME_UNKNOWN' });
     expect(failure.message).to.match(/is not led by test-1 after \d+ ms/);
     const [asked] = harness.handOvers;
     expect(asked?.withinMs).to.be.within(1, 250);

@@ -107,7 +107,8 @@ async function transferLeadership(
   });
   const timer = setTimeout(() => {
     const message = `shard ${shard} is not led by ${to} after ${Math.round(forMs)} ms: is it in sync?`;
-    done.reject(new CallError(operationError('SHARD_MOVING', message)));
+    // The hand-over can have begun, and can still succeed.
+    done.reject(new CallError(operationError('OUTCOME_UNKNOWN', message)));
   }, forMs);
   try {
     const withinMs = forMs * handOverBeginShare;

@@ -22,8 +22,9 @@ export async function moveReplica(
   if (problem !== undefined) throw new CallError(operationError('INVALID', problem));
   const failure = await requestMove({ shard, from, to });
   if (failure !== undefined) {
-    const message = `the move of shard ${shard} could not be requested: ${failure}`;
-    throw new CallError(operationError('SHARD_MOVING', message));
+    // The API server can have stored the request without answering.
+    const message = `the request to move shard ${shard} was not confirmed: ${failure}`;
+    throw new CallError(operationError('OUTCOME_UNKNOWN', message));
   }
   return { assignment: assigned.map((node) => (node === from ? to : node)) };
 }
