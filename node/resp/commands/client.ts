@@ -1,5 +1,6 @@
 import type { Answer } from '../questions.ts';
 import type { Services } from '../resp-context.ts';
+import { askEveryThread } from './ask-threads.ts';
 import { parseClientFilter } from './client-filter.ts';
 import { describeConnection } from './client-list.ts';
 import { type Call, container, parseInteger, type Subcommand, shownText, word } from './command.ts';
@@ -51,7 +52,11 @@ const list: Subcommand = {
     }
     const { skipMe = false, ...filter } = selected;
     const notIds = skipMe ? [connection.client.id] : [];
-    const answers = await services.ask({ kind: 'clients', filter: { ...filter, notIds } });
+    const answers = await askEveryThread(
+      { services, reply },
+      { kind: 'clients', filter: { ...filter, notIds } },
+    );
+    if (answers === undefined) return;
     return reply.verbatim(answers.map(({ lines }) => lines).join(''));
   },
 };
@@ -131,7 +136,8 @@ async function killAddress({ arguments: given, connection, services, reply }: Ca
     connection.client.quits = true;
     return reply.ok();
   }
-  const killed = await services.ask({ kind: 'kill', filter: { address } });
+  const killed = await askEveryThread({ services, reply }, { kind: 'kill', filter: { address } });
+  if (killed === undefined) return;
   return idsOf(killed).length > 0 ? reply.ok() : reply.error('ERR No such client');
 }
 
@@ -150,14 +156,15 @@ async function killMatching({
   // after the reply.
   const own = connection.client.id;
   const others = { ...filter, notIds: [own] };
-  const killed = idsOf(await services.ask({ kind: 'kill', filter: others })).length;
+  const killed = await askEveryThread({ services, reply }, { kind: 'kill', filter: others });
+  if (killed === undefined) return;
   let self = 0;
   if (!skipMe) {
     const mine = await services.ask({ kind: 'clients', filter });
     self = idsOf(mine).includes(own) ? 1 : 0;
     connection.client.quits = self === 1;
   }
-  return reply.integer(killed + self);
+  return reply.integer(idsOf(killed).length + self);
 }
 
 const replyMode: Subcommand = {
@@ -226,7 +233,11 @@ const unblock: Subcommand = {
       return reply.error('ERR value is not an integer or out of range');
     }
     const error = reason === 'ERROR' ? 'UNBLOCKED client unblocked via CLIENT UNBLOCK' : undefined;
-    const ended = await services.ask({ kind: 'unblock', filter: { ids: [wanted] }, error });
+    const ended = await askEveryThread(
+      { services, reply },
+      { kind: 'unblock', filter: { ids: [wanted] }, error },
+    );
+    if (ended === undefined) return;
     return reply.integer(idsOf(ended).length);
   },
 };

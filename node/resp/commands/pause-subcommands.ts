@@ -1,4 +1,5 @@
 /** CLIENT PAUSE and CLIENT UNPAUSE, for the clients of one node on both ports. */
+import { askEveryThread } from './ask-threads.ts';
 import { parseInteger, type Subcommand, word } from './command.ts';
 
 const pause: Subcommand = {
@@ -16,8 +17,8 @@ const pause: Subcommand = {
       return reply.error('ERR timeout is not an integer or out of range');
     }
     if (durationMs < 0) return reply.error('ERR timeout is negative');
-    await services.ask({ kind: 'pause', filter: {}, durationMs, isForAll: mode === 'ALL' });
-    return reply.ok();
+    const question = { kind: 'pause', filter: {}, durationMs, isForAll: mode === 'ALL' } as const;
+    if (await askEveryThread({ services, reply }, question)) reply.ok();
   },
 };
 
@@ -27,8 +28,7 @@ const unpause: Subcommand = {
   usage: '',
   help: ['Stop the current client pause, resuming traffic.'],
   run: async ({ reply, services }) => {
-    await services.ask({ kind: 'unpause' });
-    return reply.ok();
+    if (await askEveryThread({ services, reply }, { kind: 'unpause' })) reply.ok();
   },
 };
 
