@@ -53,7 +53,13 @@ export class BlockedCommand implements WaitingClient {
   }
 
   retry(): void {
-    if (this.#storeReplacement()) this.#owner.retryParked();
+    if (!this.#storeReplacement()) return;
+    const { engine, waiting } = this.#context;
+    const serving = engine.serving(engine.shardOfSlot(this.slot));
+    // The attempt could only fail, and some consumers stop for good at their first error.
+    const refusesWrites = serving.role === 'leader' && !serving.writable;
+    if (refusesWrites && engine.arrivals(this.slot) === this.seen) waiting.wait(this);
+    else this.#owner.retryParked();
   }
 
   /** Returns false if it had no room, and the command was refused. */

@@ -16,6 +16,7 @@ import type { Outcome } from '../replication/batches.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ByteSocket, SocketListener } from '../sockets/byte-socket.ts';
 import { openSocket } from '../sockets/open-socket.ts';
+import { type ProbedHandle, probeForBreak } from '../sockets/private-handle.ts';
 import { AnyRunner } from './any/any-runner.ts';
 import type { RequestRouter } from './any/request-router.ts';
 import type { Client } from './client-state.ts';
@@ -34,6 +35,7 @@ import type { IncompleteCommand, Sender } from './slow-senders.ts';
 /** A new connection. */
 export interface Accepted {
   readonly socket: Socket;
+  readonly tcp: ProbedHandle;
   /** The engine's state of the connection. */
   readonly handle: number;
   readonly client: Client;
@@ -47,6 +49,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   readonly #context: ConnectionContext;
   readonly #socket: ByteSocket;
+  readonly #tcp: ProbedHandle;
   /** The engine's state of this connection. `closed` frees it, and a command such as RESET can end later. */
   readonly #handle: number;
   readonly #held: HeldInput;
@@ -71,7 +74,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** The rest of a divided chunk, which needs room if the stored bytes wait for their turn. */
   #comingBytes = 0;
 
-  constructor(context: ConnectionContext, { socket, handle, client, router }: Accepted) {
+  constructor(context: ConnectionContext, { socket, tcp, handle, client, router }: Accepted) {
+    this.#tcp = tcp;
     this.#context = context;
     this.#handle = handle;
     this.client = client;
@@ -456,6 +460,11 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.taken) this.#context.intake.runChunks();
     if (this.runs || this.#runner.isAsleep) this.finish();
     else this.#ended = true;
+  }
+
+  /** Closes the connection if it waits without reading, and its client has gone. */
+  closeIfBroken(): void {
+    if (this.client.isWaiting && this.#socket.isPaused && probeForBreak(this.#tcp)) this.destroy();
   }
 
   destroy(): void {

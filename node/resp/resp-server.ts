@@ -5,9 +5,11 @@ import { WaitingLogins } from '../access/waiting-logins.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { Listeners } from '../runtime/listeners.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
+import { type ProbedHandle, probedHandleOf } from '../sockets/private-handle.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import type { RequestRouter } from './any/request-router.ts';
 import { ScriptSharing } from './any/script-sharing.ts';
+import { BrokenWaiters } from './broken-waiters.ts';
 import { ClientPause } from './client-pause.ts';
 import { Client } from './client-state.ts';
 import { answerQuestion } from './connection-survey.ts';
@@ -52,6 +54,7 @@ export class RespServer {
   readonly #senders: SlowSenders;
   readonly #tls: TlsAcceptor | undefined;
   readonly #connections = new Map<number, RespConnection>();
+  readonly #brokenWaiters = new BrokenWaiters(this.#connections);
   readonly #waitingLogins = new WaitingLogins<Newcomer>();
   /** The ports `direct` and `any`, and both external ones, as far as they are open. */
   readonly #listeners: Listeners[] = [];
@@ -329,7 +332,7 @@ export class RespServer {
       this.#refuse(socket, 'ERR max number of clients reached');
       return;
     }
-    const newcomer: Newcomer = { connection: socket };
+    const newcomer: Newcomer = { connection: socket, tcp: probedHandleOf(socket) };
     if (this.#services.users.isRequired) {
       this.#waitingLogins.add(newcomer, socket.remoteAddress ?? '');
     }
@@ -388,7 +391,8 @@ export class RespServer {
     client.isPaused = this.#context.pause.isActive;
     client.isMonitored = this.#context.pubsub.hasMonitors;
     client.updateGuard();
-    const connection = new RespConnection(this.#context, { socket, handle, client, router });
+    const { tcp } = newcomer;
+    const connection = new RespConnection(this.#context, { socket, tcp, handle, client, router });
     limitStrangerRecords(socket, client);
     this.#connections.set(client.id, connection);
     newcomer.connection = connection;
@@ -424,6 +428,7 @@ export class RespServer {
     this.#unsent.cutOffLate(nowMs - this.#times.slowConsumerMs);
     statistics.set('unsentBytes', this.#unsent.bytes);
     cutOffWaitingInput(this.#context, this.#connections);
+    this.#brokenWaiters.closeBroken();
     this.#senders.check();
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
@@ -443,6 +448,7 @@ export class RespServer {
 /** A connection before its login. It is a socket until the end of the TLS handshake. */
 interface Newcomer {
   connection: Socket | RespConnection;
+  readonly tcp: ProbedHandle;
 }
 
 /**

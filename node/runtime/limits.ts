@@ -283,6 +283,8 @@ export const serverLimits = {
   matchedChannelBytesMax: 256,
   /** Time between checks for slow readers, slow senders and lingering connections. */
   tickMs: 250,
+  /** Connections that one tick checks for clients that have gone. Each can need some system calls. */
+  probedConnectionsMax: 256,
   /**
    * How long a command waits for its shard, in promise lengths. Shorter: clients see errors if a
    * node gets no processor time for a moment, or if the store takes a second during a hand-over.

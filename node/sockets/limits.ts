@@ -17,6 +17,8 @@ export const limits = {
   chunkObjectBytes: 400,
   /** Shorter chunks are merged while they wait. Longer: more copies. Shorter: more memory for their objects. */
   shortChunkBytes: 8 * 1024,
+  /** Silence before the kernel probes a connection that isn't read. Shorter: brief network faults end it. */
+  probedKeepAliveSeconds: 30,
   /** Time for a client to begin with TLS and to complete the handshake. Longer: strangers use more memory. */
   handshakeMs: 10_000,
   /**

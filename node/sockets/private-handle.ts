@@ -4,6 +4,7 @@
  * `undefined`, use the public streams.
  */
 import type { Socket } from 'node:net';
+import { limits } from './limits.ts';
 
 /** A call that the operating system finishes later. `status` is 0, or a negative error number. */
 export interface HandleRequest {
@@ -68,4 +69,23 @@ export function takeHandle(socket: Socket): TcpHandle | undefined {
   if (!isKnown) return undefined;
   owner._handle = null;
   return handle;
+}
+
+/** The part of a TCP handle that shows the state of its connection. It stays valid below TLS. */
+export interface ProbedHandle {
+  getpeername?(address: object): number;
+  setKeepAlive?(isOn: boolean, idleSeconds: number): number;
+}
+
+/** Call this before anything else takes over the accepted socket. */
+export const probedHandleOf = (socket: Socket): ProbedHandle =>
+  Reflect.get(socket, '_handle') ?? {};
+
+/**
+ * Returns whether the kernel has ended a connection, even if unread input remains. From now on, the kernel
+ * asks a silent peer sooner whether it is still there.
+ */
+export function probeForBreak(handle: ProbedHandle): boolean {
+  handle.setKeepAlive?.(true, limits.probedKeepAliveSeconds);
+  return (handle.getpeername?.({}) ?? 0) !== 0;
 }

@@ -5,6 +5,7 @@
 
 import type { CommandRow } from '../../engine/command-table/command-row.ts';
 import { blockMilliseconds, keysBehindStreams } from '../../engine/command-table/stream-keys.ts';
+import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
@@ -61,6 +62,8 @@ export const nulls: Readonly<Record<2 | 3, Buffer>> = {
   2: Buffer.from('*-1\r\n'),
   3: Buffer.from('_\r\n'),
 };
+
+const noReplicas = Buffer.from(messages.NO_REPLICAS);
 
 export class BlockingRequest implements ClientRequest, WaitingClient {
   readonly count = 1;
@@ -149,7 +152,9 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     this.#isSent = false;
     const nothing = nulls[this.protocol];
     const isEmpty = replies.length === 0 || nothing.equals(replies.subarray(0, nothing.length));
-    if (!isEmpty) {
+    // As in Redis, only a new command gets this error. Some consumers stop for good at their first one.
+    const staysWaiting = runner.client.waiting === this && noReplicas.equals(replies);
+    if (!isEmpty && !staysWaiting) {
       this.#finish(replies);
       return;
     }
@@ -159,7 +164,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
       return;
     }
     // The leader can replace the command, because `$` in XREAD would have another meaning later.
-    const replacement = replies.subarray(nothing.length);
+    const replacement = replies.subarray(isEmpty ? nothing.length : replies.length);
     const refusal = replacement.length > 0 ? memory.storeCommand(replacement) : undefined;
     if (refusal !== undefined) {
       this.#finishWithOwn(Buffer.from(refusal));
