@@ -5,6 +5,7 @@
 import type { Resource } from '@r-db/kubernetes/resources.ts';
 import { canonicalJson, containsJson, type Json } from './canonical-json.ts';
 import { annotationOf, controllerOf, type KubernetesObject, keyOf } from './kubernetes-objects.ts';
+import { limits } from './limits.ts';
 import { mergeTexts, parseMetadataNames } from './metadata-names.ts';
 import { type ApiError, type Deletion, isApiError } from './object-api.ts';
 import { annotations } from './object-names.ts';
@@ -63,6 +64,16 @@ export async function tryWrite<T>(
 export function recordRefusal({ findings }: Context, what: string, error: ApiError): void {
   const list = error.code === 'Forbidden' ? findings.forbidden : findings.rejected;
   list.push(`${what}: ${error.message}`);
+}
+
+/**
+ * Begins a series of similar writes. The returned function is false after too many refusals from now on.
+ * The reconcile is then blocked, so a later one retries the omitted writes.
+ */
+export function limitRefusals({ findings }: Context): () => boolean {
+  const count = () => findings.forbidden.length + findings.rejected.length;
+  const before = count();
+  return () => count() - before < limits.similarRefusalsMax;
 }
 
 /**

@@ -105,6 +105,13 @@ export const limits = {
   /** Parallel requests of one reconcile. */
   requestsAtOnce: 8,
   /**
+   * Refused writes after which a reconcile omits similar ones. A full quota or an invalid value affects
+   * all nodes and shards. With fewer, single faulty objects would delay the others.
+   */
+  similarRefusalsMax: 8,
+  /** Tasks for nodes or shards between two yields to the event loop. The largest Service takes 5 ms. */
+  tasksPerYield: 16,
+  /**
    * Timeout of a request to the API server. The server's own timeout is 60 s, but longer waits
    * would pile up.
    */

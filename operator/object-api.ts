@@ -2,6 +2,7 @@
  * The interface to the API server: objects as plain JSON, and errors classified by what the
  * operator does next.
  */
+import { setImmediate } from 'node:timers/promises';
 import type { Resource } from '@r-db/kubernetes/resources.ts';
 import type { KubernetesObject, ObjectKey } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
@@ -86,7 +87,7 @@ export function isApiError(error: unknown, ...codes: readonly ApiErrorCode[]): e
 
 /**
  * Runs at most `atOnce` tasks in parallel. After the first failure it starts no more, and then
- * throws that error.
+ * throws that error. It yields regularly, because tasks without requests would block the event loop.
  */
 export async function eachBounded<T>(
   items: readonly T[],
@@ -95,6 +96,7 @@ export async function eachBounded<T>(
 ): Promise<void> {
   const queue = [...items];
   const failures: unknown[] = [];
+  let ended = 0;
   const worker = async (): Promise<void> => {
     for (let item = queue.shift(); item !== undefined; item = queue.shift()) {
       if (failures.length > 0) return;
@@ -103,6 +105,7 @@ export async function eachBounded<T>(
       } catch (error) {
         failures.push(error);
       }
+      if (++ended % limits.tasksPerYield === 0) await setImmediate();
     }
   };
   await Promise.all(Array.from({ length: Math.min(atOnce, items.length) }, worker));

@@ -3,10 +3,11 @@
  * before the objects that it needs.
  */
 import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
+import type { NewLease } from '@r-db/leases/lease-store.ts';
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
 import { leaseLabels, nodeLeaseName, shardLeaseName } from '@r-db/proto/leases.ts';
 import { shardsMax } from '@r-db/proto/limits.ts';
-import { applyObject, deleteOwnObject, recordRefusal } from '../apply-object.ts';
+import { applyObject, deleteOwnObject, limitRefusals, recordRefusal } from '../apply-object.ts';
 import { containsJson } from '../canonical-json.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
@@ -27,7 +28,7 @@ import { ownerReference } from '../specs/owned-object.ts';
 import type { PeerSecret } from '../specs/peer-secret.ts';
 import { buildDisruptionBudget } from '../specs/pod-disruption-budget.ts';
 import { buildRole, buildRoleBinding, buildServiceAccount } from '../specs/rbac.ts';
-import { buildClientService, buildExternalServices, buildNodeService } from '../specs/services.ts';
+import { buildClientService, buildNodeService, listExternalServices } from '../specs/services.ts';
 import { buildStatefulSet } from '../specs/statefulset.ts';
 import { isOwnClaim } from '../specs/volumes.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
@@ -116,15 +117,20 @@ async function ensureOthers(context: Context, view: View): Promise<void> {
 /** Creates the Services for clients outside of Kubernetes, and deletes those that are no longer wanted. */
 async function ensureExternalServices(context: Context): Promise<void> {
   const { cluster, observed, findings } = context;
-  const wanted = buildExternalServices(cluster, {
+  const wanted = listExternalServices(cluster, {
     nodes: observed.nodes.map(({ name }) => name),
     isClosed: findings.awaitsRestore === true,
   });
-  for (const service of wanted) {
-    const known = observed.externalServices.get(service.metadata.name);
-    await applyObject(context, resourceTypes.Service, service, known);
+  // A full quota must not keep changes from the Services that exist.
+  const series = Map.groupBy(wanted, ({ name }) => observed.externalServices.has(name));
+  for (const services of series.values()) {
+    const mayWrite = limitRefusals(context);
+    await eachBounded(services, 1, async ({ name, build }) => {
+      const known = observed.externalServices.get(name);
+      if (mayWrite()) await applyObject(context, resourceTypes.Service, build(), known);
+    });
   }
-  const names = new Set(wanted.map(({ metadata }) => metadata.name));
+  const names = new Set(wanted.map(({ name }) => name));
   for (const [name, service] of observed.externalServices) {
     if (!names.has(name)) await deleteOwnObject(context, resourceTypes.Service, service);
   }
@@ -145,16 +151,26 @@ async function ensureNetworkPolicy(context: Context, view: View): Promise<void> 
   if (known !== undefined) await deleteOwnObject(context, resourceTypes.NetworkPolicy, known);
 }
 
+type LeaseKind = 'Node' | 'Shard';
+
 async function ensureLeases(context: Context): Promise<void> {
   const { cluster, observed, findings, tools } = context;
   const { name } = cluster.metadata;
   const work: (() => Promise<void>)[] = [];
+  const mayCreate = limitRefusals(context);
+  const ensureLease = async (
+    lease: string,
+    kind: LeaseKind,
+    known: unknown,
+    fresh: () => NewLease,
+  ) => {
+    if (known !== undefined) await ensureLabels(context, lease, kind, known as KubernetesObject);
+    else if (mayCreate()) await createLease(context, kind, fresh());
+  };
   for (const { ordinal, lease } of observed.nodes) {
     const leaseName = nodeLeaseName(name, ordinal);
     work.push(() =>
-      ensureLease(context, leaseName, 'Node', lease?.lease.raw, () =>
-        buildNodeLease(cluster, ordinal),
-      ),
+      ensureLease(leaseName, 'Node', lease?.lease.raw, () => buildNodeLease(cluster, ordinal)),
     );
   }
   const established = isEstablished(context);
@@ -167,7 +183,7 @@ async function ensureLeases(context: Context): Promise<void> {
     else {
       const fresh = () =>
         buildShardLease(cluster, shard, freshShard(assignments[shard] ?? []), tools.nowMs());
-      work.push(() => ensureLease(context, leaseName, 'Shard', known, fresh));
+      work.push(() => ensureLease(leaseName, 'Shard', known, fresh));
     }
   }
   await eachBounded(work, limits.requestsAtOnce, (run) => run());
@@ -182,17 +198,11 @@ export function isEstablished({ observed, cluster }: Context): boolean {
   );
 }
 
-async function ensureLease(
-  context: Context,
-  name: string,
-  kind: 'Node' | 'Shard',
-  known: unknown,
-  fresh: () => ReturnType<typeof buildNodeLease>,
-): Promise<void> {
+async function createLease(context: Context, kind: LeaseKind, lease: NewLease): Promise<void> {
   const { cluster, tools } = context;
-  if (known !== undefined) return ensureLabels(context, name, kind, known as KubernetesObject);
+  const { name } = lease;
   try {
-    await tools.leases(cluster.metadata.namespace).create(fresh());
+    await tools.leases(cluster.metadata.namespace).create(lease);
   } catch (error) {
     if (!(error instanceof LeaseStoreError)) throw error;
     if (error.code === 'Forbidden' || error.code === 'Invalid') {
@@ -211,7 +221,7 @@ async function ensureLease(
 async function ensureLabels(
   context: Context,
   name: string,
-  kind: 'Node' | 'Shard',
+  kind: LeaseKind,
   actual: KubernetesObject,
 ): Promise<void> {
   const { cluster } = context;

@@ -70,31 +70,31 @@ export function buildClientService(
 }
 
 /**
- * Builds the Services for clients outside of Kubernetes: one that leads to any node, and with
+ * Lists the Services for clients outside of Kubernetes: one that leads to any node, and with
  * `service.perNode` one for each of `nodes`. None if the type is ClusterIP.
+ * The caller builds them one by one, because all together can take seconds.
  */
-export function buildExternalServices(
+export function listExternalServices(
   cluster: RDbCluster,
   { nodes, isClosed }: Closing & { readonly nodes: readonly string[] },
-): KubernetesObject[] {
+): { readonly name: string; build(): KubernetesObject }[] {
   const { type, perNode } = cluster.spec.service;
   if (type === 'ClusterIP') return [];
   const { externalService } = objectNames(cluster.metadata.name);
   const selector = selectNodes(cluster, { isClosed });
-  return [
-    buildExternalService(cluster, {
-      ...{ name: externalService, selector, port: externalPort },
-      // Each node leads these clients to all others.
-      further: servicePorts(['grpc']),
-    }),
-    ...(perNode ? nodes : []).map((node) =>
-      buildExternalService(cluster, {
-        name: nodeExternalService(node),
-        selector: { ...selector, [podNameLabel]: node },
-        port: externalNodePort,
-      }),
-    ),
+  const targets = [
+    // Each node leads clients of gRPC to all others.
+    { name: externalService, selector, port: externalPort, further: servicePorts(['grpc']) },
+    ...(perNode ? nodes : []).map((node) => ({
+      name: nodeExternalService(node),
+      selector: { ...selector, [podNameLabel]: node },
+      port: externalNodePort,
+    })),
   ];
+  return targets.map((one) => ({
+    name: one.name,
+    build: () => buildExternalService(cluster, one),
+  }));
 }
 
 function buildExternalService(
