@@ -58,6 +58,20 @@ describe('an invalid record from a client with certificates', () => {
     });
   });
 
+  for (const count of [1, 2]) {
+    it(`closes the connection during ${count} empty writes, as HTTP makes them`, async () => {
+      await using link = await connectWithChain('TLSv1.3', 0);
+      const socket = (await link.accepted) as Socket;
+      link.client.resume();
+      await new Promise((resolve) => socket.resume().write('reply', resolve));
+      socket.cork();
+      for (let left = count; left > 0; left--) socket.write('');
+      socket.uncork();
+      link.receive(invalidRecord);
+      await new Promise((resolve) => socket.on('close', resolve));
+    });
+  }
+
   it('is ignored while the node ends the connection in the middle of a KeyUpdate', async () => {
     await using link = await connectWithChain('TLSv1.3', 0);
     const socket = (await link.accepted) as Socket;

@@ -18,7 +18,7 @@ export interface RelayListener {
  * 100 KiB of them, and has no option against that. With an ordinary socket, this work would run without any event.
  *
  * Node.js fails an assertion if TLS sends an alert to such a stream during an empty write, or during the shutdown. A client can
- * cause an alert at any time. So users of the TLS socket must never write zero bytes, and get no input after its shutdown.
+ * cause an alert at any time. So the TLS socket skips empty writes, and gets no input after its shutdown.
  */
 export class RelayedSocket extends Duplex {
   readonly #socket: Socket;
@@ -80,6 +80,7 @@ export class RelayedSocket extends Duplex {
     for (const name of ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const) {
       Object.defineProperty(secure, name, { value: socket[name] });
     }
+    skipEmptyWrites(secure);
     const shutDown = secure._final.bind(secure);
     secure._final = (done) => {
       this.removeAllListeners('data');
@@ -110,4 +111,12 @@ export class RelayedSocket extends Duplex {
     this.#socket.destroy();
     done();
   }
+}
+
+function skipEmptyWrites(secure: Socket): void {
+  const { _write, _writev } = secure;
+  secure._write = (chunk, encoding, done) =>
+    chunk.length === 0 ? done() : _write.call(secure, chunk, encoding, done);
+  secure._writev = (parts, done) =>
+    parts.every(({ chunk }) => chunk.length === 0) ? done() : _writev?.call(secure, parts, done);
 }
