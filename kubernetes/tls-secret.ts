@@ -76,8 +76,8 @@ function parsePart(part: string): X509Certificate[] {
   const [begin, second] = part
     .split('\n')
     .filter((line) => /^[^#]*-BEGIN (?:\w+ )?CERTIFICATE-/.test(line));
-  if (begin === undefined) return [];
-  if (second !== undefined || !begin.startsWith('-----BEGIN')) {
+  if (begin === undefined && !/^-----END (?:\w+ )?CERTIFICATE-/m.test(part)) return [];
+  if (second !== undefined || !begin?.startsWith('-----BEGIN')) {
     throw new Error('expected the BEGIN and the END of each certificate at the start of a line');
   }
   return [new X509Certificate(part)];

@@ -61,6 +61,7 @@ describe('a reload of certificates', () => {
     'joined without a line end': authority.certificate.trim() + renewed.authorities,
     'indented in one line': `${authority.certificate}  ${renewed.authorities}`,
     'indented in one certificate': `# Old\n${authority.certificate.replace(/^(?=.)/gm, ' ')}${renewed.authorities}`,
+    'damaged in a first line': authority.certificate.slice(5) + renewed.authorities,
     quoted: `"${renewed.authorities}"`,
     'damaged in another block': `-----BEGIN X509 CRL-----\n!\n${renewed.authorities}`,
     'damaged in the middle': [0, 100, 0]
