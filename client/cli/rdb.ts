@@ -37,12 +37,9 @@ async function runProgram(specifier: string, args: readonly string[]): Promise<n
   try {
     path = fileURLToPath(import.meta.resolve(specifier));
   } catch (error) {
-    throw new Error(
-      'the package of the client lacks this command: run it in the repository or the image of r_db',
-      {
-        cause: error,
-      },
-    );
+    throw new Error('this installation lacks this command: run it in the repository of r_db', {
+      cause: error,
+    });
   }
   const child = spawn(process.execPath, [path, ...args], { stdio: 'inherit' });
   process.on('SIGINT', () => undefined);

@@ -1,4 +1,5 @@
 import {
+  globSync,
   mkdtempDisposableSync,
   mkdtempSync,
   readFileSync,
@@ -66,6 +67,19 @@ describe('the command line tool in the image', function () {
     expect(environment.PATH.split(':')).to.include(app);
     expect(statSync(join(folder, 'rdb')).mode & 0o111).to.equal(0o111);
     expect(readFileSync(join(folder, 'rdb'), 'utf8')).to.match(/^#!\/usr\/local\/bin\/node\n/);
+  });
+
+  it('has the command backup', async () => {
+    const help = await rdb('backup', '--help');
+    expect(help).to.include({ code: 0, stderr: '' });
+    expect(help.stdout).to.contain('restore');
+  });
+
+  it('is the only program beside Node.js that the docs run in a pod', () => {
+    const pages = globSync(resolve(import.meta.dirname, '../../{README,docs/*}.md'));
+    const text = pages.map((page) => readFileSync(page, 'utf8')).join('\n');
+    const names = text.matchAll(/kubectl exec .*? -- (\w+)/g).map(([, name]) => name);
+    expect([...new Set(names)]).to.have.members(['node', 'rdb']);
   });
 
   it('comes with the licences of its code', () => {

@@ -110,7 +110,12 @@ export function rewriteReferences(
   path: string,
   refer: (path: string) => string | undefined,
 ): string {
-  return source.replace(reference, (whole, _quote, relative: string) => {
+  // The command line tool names the programs that it starts by their packages.
+  const text = Object.entries(programs).reduce(
+    (all, [name, file]) => all.replace(`program: '@r-db/${file}'`, `program: './${name}.mjs'`),
+    source,
+  );
+  return text.replace(reference, (whole, _quote, relative: string) => {
     const name = refer(resolve(dirname(path), relative));
     return name === undefined ? whole : `new URL('./${name}', import.meta.url)`;
   });
