@@ -22,6 +22,7 @@ const options = { reservedBytes: 64 << 20, budgetBytes, valueBytesMax: 4 << 20 }
 class EvictingEngine {
   readonly harness: Harness;
   nowMs = 1_000_000;
+  lastStop: Stop | undefined;
   #random = 1n;
 
   constructor(policy: EvictionPolicy) {
@@ -58,9 +59,19 @@ class EvictingEngine {
       const stop = engine.execute(connection, base, 0, bytes.length, 0, this.nowMs, 1);
       const { outputEnd } = engine.result;
       if (stop === Stop.Done) reply = Buffer.from(engine.output.slice(0, outputEnd)).toString();
+      this.lastStop = stop;
     }
     if (!isShort && base !== 0) engine.freeBuffer(base);
     return reply;
+  }
+
+  /** Fills the memory with keys that expire. Returns how many of them fit. */
+  fill(): number {
+    let keys = 0;
+    while (this.harness.engine.bytesToEvict() === 0) {
+      this.run('SET', `filler${keys++}`, 'v'.repeat(3000), 'EX', '600');
+    }
+    return keys;
   }
 
   has(key: string): boolean {
@@ -203,5 +214,51 @@ describe('eviction', function () {
     const uses = readUses();
     run(behind, ['GET', 'a'], decayMs - 1);
     expect(readUses()).to.be.at.least(uses);
+  });
+});
+
+describe('eviction for a command with many allocations', function () {
+  this.timeout(120_000);
+  const members = Array.from({ length: 1000 }, (_, index) => `${index}`.padEnd(2000, 'm'));
+  const commands = [
+    ['SADD', '{a}new', ...members],
+    ['RPUSH', '{a}new', ...members.slice(0, 500)],
+    ['ZADD', '{a}new', ...members.flatMap((member) => ['1', member])],
+    ['HSET', '{a}new', ...members.flatMap((member, index) => [`${index}`, member])],
+    ['MSET', ...members.flatMap((member, index) => [`{a}${index}`, member])],
+    ['COPY', '{a}set', '{a}new'],
+    ['SUNIONSTORE', '{a}new', '{a}set'],
+    ['ZUNIONSTORE', '{a}new', '1', '{a}set'],
+  ];
+
+  for (const command of commands) {
+    it(`makes room for ${command[0]}`, () => {
+      const cache = new EvictingEngine('EvictTTL');
+      cache.run('SADD', '{a}set', ...members);
+      cache.fill();
+      expect(cache.run(...command)).to.match(/^(:[1-9]|\+OK)/);
+    });
+  }
+
+  /** Runs a transaction that writes some megabytes. */
+  function writeMegabytes(cache: EvictingEngine, count: number): string | undefined {
+    cache.run('MULTI');
+    for (let key = 0; key < count; key++) cache.run('SETRANGE', `{a}${key}`, '1000000', 'x');
+    return cache.run('EXEC');
+  }
+
+  it('makes room for a transaction', () => {
+    const cache = new EvictingEngine('EvictTTL');
+    cache.fill();
+    expect(writeMegabytes(cache, 6)).to.equal(`*6\r\n${':1000001\r\n'.repeat(6)}`);
+  });
+
+  it('parks it and keeps a part of the cache if it never fits', () => {
+    const cache = new EvictingEngine('EvictTTL');
+    const keys = cache.fill();
+    const pairs = Array.from({ length: 2000 }, (_, key) => ['1', `${key}`.padEnd(2600, 'm')]);
+    expect(cache.run('ZADD', 'new', ...pairs.flat())).to.equal(undefined);
+    expect(cache.lastStop).to.equal(Stop.Park);
+    expect(cache.harness.engine.evictedKeys()).to.be.below(keys * 0.7);
   });
 });

@@ -293,6 +293,8 @@ export class Thread {
   hasFinalWrites: u32;
   /** 1: RESTORE had no memory to unpack or check its payload. */
   lacksBuffer: u32;
+  /** The most `takenBytes` at a refused allocation of the current command (memory/allocator.ts). */
+  takenAtRefusal: i64;
 }
 
 /** The structure `Thread` ends before this address. */

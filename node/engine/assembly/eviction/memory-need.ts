@@ -44,6 +44,15 @@ export function awaitsEviction(): bool {
   return true;
 }
 
+/**
+ * Called for a command that waits for memory, and has freed the `units` that it had taken. This free memory is not
+ * enough for it, so eviction doubles it. That ends at a third of the budget, because the command may never fit.
+ */
+export function requestRoomForUndone(units: u32): void {
+  const eviction = evictionState();
+  eviction.refusedUnits = max(eviction.refusedUnits, min(units, header().budgetUnits / 6));
+}
+
 /** Whether this node leads a shard, so that it can evict its keys. */
 // @ts-ignore: decorator
 @inline
@@ -57,7 +66,7 @@ function freeUnits(): i32 {
 }
 
 /**
- * The units to free for the longest refused allocation. It counts twice, because a waiting command is in memory, too.
+ * The units to free for the largest refused write. It counts twice, because a waiting command is in memory, too.
  * The budget limits this goal, so that eviction can reach it.
  */
 function unitsForRefused(): u32 {

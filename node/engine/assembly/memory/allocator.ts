@@ -59,12 +59,35 @@ export function allocate(thread: Thread, size: u32, kind: i32, must: bool): usiz
     const run = allocateRun(units, levelOf(thread, must), kind != KIND_INDEX);
     unlockAllocator();
     if (run != 0) countBytes(thread, kind, <i64>units << UNIT_BITS);
+    else noteRefusal(thread);
     return run;
   }
   const sizeClass = classOf(size);
   const object = takeObject(thread, sizeClass, must);
   if (object != 0) countBytes(thread, kind, classBytes(sizeClass));
+  else noteRefusal(thread);
   return object;
+}
+
+/** It can be negative, because a thread also frees the memory of others. */
+function takenBytes(thread: Thread): i64 {
+  return thread.recordBytes + thread.bufferBytes;
+}
+
+function noteRefusal(thread: Thread): void {
+  thread.takenAtRefusal = max(thread.takenAtRefusal, takenBytes(thread));
+}
+
+// @ts-ignore: decorator
+@inline
+export function forgetRefusals(thread: Thread): void {
+  thread.takenAtRefusal = i64.MIN_VALUE;
+}
+
+/** The units that the current command has freed since an allocation was refused; 0 if none was. */
+export function undoneUnits(thread: Thread): u32 {
+  const taken = takenBytes(thread);
+  return thread.takenAtRefusal > taken ? <u32>((thread.takenAtRefusal - taken) >> UNIT_BITS) : 0;
 }
 
 // @ts-ignore: decorator

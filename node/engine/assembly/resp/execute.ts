@@ -35,6 +35,7 @@ import {
   NAME_SET,
   OUTPUT_WINDOW_BYTES,
   PARK_BUSY,
+  PARK_MEMORY,
   PARK_NOT_SERVING,
   STOP_CALL,
   STOP_DONE,
@@ -58,8 +59,10 @@ import { setPlain } from '../commands/set';
 import { get } from '../commands/strings';
 import { awaitShard } from '../control';
 import { setAccessClock } from '../eviction/access-bits';
+import { requestRoomForUndone } from '../eviction/memory-need';
 import { MAY_RUN, parkReasonOf, waitForWriter } from '../gate';
 import { counterOf, INLINE_ARGUMENTS, outputWindow, Thread } from '../arena-layout';
+import { forgetRefusals, undoneUnits } from '../memory/allocator';
 import { slotOfDatabase } from '../memory/key-length';
 import { toAddress } from '../memory/references';
 import { listKeys, listsKeys } from '../transactions/list-keys';
@@ -223,8 +226,10 @@ function executeCommands(thread: Thread): i32 {
     }
     if (thread.position >= loadedUntil && thread.next < thread.end) loadedUntil = loadPipelineAhead(thread);
     thread.errors = 0;
+    forgetRefusals(thread);
     const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? dispatchManyArguments(thread) : dispatchCommand(thread);
     if (stop != PROCEED && stop != REPLIED) {
+      if (stop == STOP_PARK && thread.reason == PARK_MEMORY) requestRoomForUndone(undoneUnits(thread));
       if (stop == STOP_CALL || stop == STOP_LONG_VALUE || stop == STOP_AFTER_PUBLISHING) {
         // JavaScript counts the commands that it runs.
         if (stop == STOP_CALL) thread.commands++;
