@@ -22,7 +22,7 @@ const options = { reservedBytes: 64 << 20, budgetBytes, valueBytesMax: 4 << 20 }
 class EvictingEngine {
   readonly harness: Harness;
   nowMs = 1_000_000;
-  lastStop: Stop | undefined;
+  readonly stops = new Set<Stop>();
   #random = 1n;
 
   constructor(policy: EvictionPolicy) {
@@ -59,7 +59,7 @@ class EvictingEngine {
       const stop = engine.execute(connection, base, 0, bytes.length, 0, this.nowMs, 1);
       const { outputEnd } = engine.result;
       if (stop === Stop.Done) reply = Buffer.from(engine.output.slice(0, outputEnd)).toString();
-      this.lastStop = stop;
+      this.stops.add(stop);
     }
     if (!isShort && base !== 0) engine.freeBuffer(base);
     return reply;
@@ -237,8 +237,18 @@ describe('eviction for a command with many allocations', function () {
       cache.run('SADD', '{a}set', ...members);
       cache.fill();
       expect(cache.run(...command)).to.match(/^(:[1-9]|\+OK)/);
+      expect([...cache.stops]).to.have.members([Stop.Done, Stop.Park]);
     });
   }
+
+  it('parks a command that has done much work before it lacks memory', () => {
+    const cache = new EvictingEngine('EvictTTL');
+    const short = Array.from({ length: 4000 }, (_, index) => `${index}`.padEnd(300, 'm'));
+    cache.run('SADD', '{a}set', ...short);
+    cache.fill();
+    expect(cache.run('SORT', '{a}set', 'ALPHA', 'STORE', '{a}new')).to.equal(':4000\r\n');
+    expect([...cache.stops]).to.have.members([Stop.Done, Stop.Park]);
+  });
 
   /** Runs a transaction that writes some megabytes. */
   function writeMegabytes(cache: EvictingEngine, count: number): string | undefined {
@@ -251,6 +261,7 @@ describe('eviction for a command with many allocations', function () {
     const cache = new EvictingEngine('EvictTTL');
     cache.fill();
     expect(writeMegabytes(cache, 6)).to.equal(`*6\r\n${':1000001\r\n'.repeat(6)}`);
+    expect([...cache.stops]).to.have.members([Stop.Done, Stop.Park]);
   });
 
   it('parks it and keeps a part of the cache if it never fits', () => {
@@ -258,7 +269,7 @@ describe('eviction for a command with many allocations', function () {
     const keys = cache.fill();
     const pairs = Array.from({ length: 2000 }, (_, key) => ['1', `${key}`.padEnd(2600, 'm')]);
     expect(cache.run('ZADD', 'new', ...pairs.flat())).to.equal(undefined);
-    expect(cache.lastStop).to.equal(Stop.Park);
+    expect([...cache.stops]).to.have.members([Stop.Done, Stop.Park]);
     expect(cache.harness.engine.evictedKeys()).to.be.below(keys * 0.7);
   });
 });

@@ -230,9 +230,7 @@ export class Thread {
   waitingHigh: u32;
   /** Number of effects that were written or applied. */
   effects: u32;
-  /**
-   * Where JavaScript must write the rest of a long value (0: nowhere), and the length of that rest.
-   */
+  /** Where JavaScript must write the rest of a long value (0: nowhere), and the length of that rest. */
   fill: usize;
   fillBytes: u32;
   /** Bytes that a patch keeps at both ends, its log entry, and the bytes that all patches keep (twin/patch.ts). */

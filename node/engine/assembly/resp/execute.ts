@@ -195,7 +195,8 @@ function waitForShard(thread: Thread): bool {
   if (thread.armed == thread.shardAddress) return false;
   thread.armed = thread.shardAddress;
   // Otherwise the work of the first try could end each call before the second one, and the command would never park.
-  if (thread.reason == PARK_NOT_SERVING && thread.position == thread.base) thread.work = 0;
+  const waitsLong = thread.reason == PARK_NOT_SERVING || thread.reason == PARK_MEMORY;
+  if (waitsLong && thread.position == thread.base) thread.work = 0;
   thread.seen = awaitShard(shard, thread.reason == PARK_BUSY);
   return true;
 }
