@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { expect } from 'chai';
 import fc from 'fast-check';
@@ -115,14 +116,56 @@ describe('the hello of a TLS client', () => {
 });
 
 describe('clients that stop in the middle of their certificates', () => {
-  it('lose their connections beyond a bound', async () => {
-    await using served = await serveTls('Optional');
-    const answers: Promise<string>[] = [];
-    for (let count = 0; count <= limits.partialHandshakesMax; count++) {
-      const send = served.openRaw();
-      await send(record(buildHello()));
-      answers.push(send(Buffer.from(`1703031000${'00'.repeat(100)}`, 'hex')));
-    }
-    expect(await Promise.race(answers)).to.equal('closed');
-  });
+  for (const unknown of [0, limits.helloKeysMax]) {
+    it(`lose their connections beyond a bound, after ${unknown} unknown keys`, async () => {
+      await using served = await serveTls('Optional');
+      const keys = Array.from({ length: unknown }, (_, index) => 0x7000 + index);
+      const answers: Promise<string>[] = [];
+      for (let count = 0; count <= limits.partialHandshakesMax; count++) {
+        const send = served.openRaw();
+        const hello = record(buildHello({ keys: [...keys, keyGroups.X25519] }));
+        expect(await send(hello)).not.to.include(retryMark);
+        answers.push(send(Buffer.from(`1703031000${'00'.repeat(100)}`, 'hex')));
+      }
+      expect(await Promise.race(answers)).to.equal('closed');
+    });
+  }
+});
+
+describe('many clients with certificates', () => {
+  /** Resolves with a function that sends the next bytes after the hello, and with the outcome. */
+  async function prepareClient(address: { host: string; port: number }) {
+    const socket = createConnection(address.port, address.host).on('error', () => undefined);
+    let held = Buffer.alloc(0);
+    const wire = new Duplex({
+      read() {},
+      write(bytes, _, done) {
+        if (socket.bytesRead === 0) socket.write(bytes);
+        else held = Buffer.concat([held, bytes]);
+        done();
+      },
+    });
+    socket.setNoDelay().on('data', (bytes) => wire.push(bytes));
+    const identity = { cert: own.certificate, key: own.key };
+    const client = connect({ socket: wire, ...identity, rejectUnauthorized: false });
+    await new Promise((resolve) => client.write(Buffer.alloc(30_000), resolve));
+    const isServed = new Promise((resolve) => {
+      client.once('data', () => resolve(true));
+      socket.once('close', () => resolve(false));
+    });
+    return { isServed, send: (from: number, to?: number) => socket.write(held.subarray(from, to)) };
+  }
+
+  for (const first of [0, 100]) {
+    it(`can all send ${first} bytes of them, and then the rest with much data`, async () => {
+      await using served = await serveTls('Required');
+      const length = limits.partialHandshakesMax + 5;
+      const clients = await Promise.all(Array.from({ length }, () => prepareClient(served)));
+      for (const { send } of clients) send(0, first);
+      // Steps run in order, so the node has handled those bytes after this answer.
+      await served.openRaw()(record(buildHello()));
+      for (const { send } of clients) send(first);
+      expect(await Promise.all(clients.map(({ isServed }) => isServed))).not.to.include(false);
+    });
+  }
 });

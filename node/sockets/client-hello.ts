@@ -6,6 +6,7 @@ import { limits } from './limits.ts';
 
 /** The type of the records of a handshake, and so the first byte of a TLS connection. */
 export const handshakeRecord = 0x16;
+const encryptedRecord = 0x17;
 const clientHello = 1;
 const keyShare = 51;
 /** OpenSSL makes no objects of these extensions: server name, padding, ticket, pre-shared key, encrypted hello. */
@@ -41,6 +42,13 @@ export function checkHellos(bytes: Buffer): HelloState {
     if (state !== 'retried') return 'refused';
     messages = messages.subarray(end);
   }
+}
+
+export function hasEncryptedRecord(bytes: Buffer): boolean {
+  for (let at = 0; at + 5 <= bytes.length; at += 5 + bytes.readUInt16BE(at + 3)) {
+    if (bytes[at] === encryptedRecord) return true;
+  }
+  return false;
 }
 
 /** Returns undefined if the records are too many or invalid. */

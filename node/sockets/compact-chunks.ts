@@ -50,3 +50,8 @@ export function copyChunks(chunks: readonly Uint8Array[]): Buffer {
   }
   return copy;
 }
+
+/** The stream stops reading when this many bytes wait in it. Node.js has that option only for new streams. */
+export function limitReadAhead(stream: Readable, bytes: number): void {
+  Object.assign(Reflect.get(stream, '_readableState'), { highWaterMark: bytes });
+}

@@ -40,10 +40,12 @@ export const limits = {
   /** OpenSSL can ignore later keys of a hello. Ordinary clients send up to three. */
   helloKeysMax: 4,
   /**
-   * Handshakes at one port of a thread that have only a part of their certificates, or much waiting input. Each can need
+   * Handshakes at one port of a thread that have only a part of their certificates. Each can need
    * hundreds of KiB, so the oldest is closed. Fewer: this hits ordinary clients when many connect at once.
    */
   partialHandshakesMax: 64,
+  /** Further ones first wait for their rest. Longer: strangers can delay each client with a certificate for longer. */
+  partialHandshakeWaitMs: 1000,
   /**
    * Processor time for one step of such a handshake. An RSA key of 4,096 bits needs about half of it. The
    * address of the client then pauses for a multiple of the excess. Smaller factor: strangers get more of the thread.

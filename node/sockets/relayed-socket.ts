@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { checkHellos } from './client-hello.ts';
-import { copyChunks } from './compact-chunks.ts';
+import { checkHellos, hasEncryptedRecord } from './client-hello.ts';
+import { copyChunks, limitReadAhead } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
 export interface RelayListener {
@@ -35,13 +35,17 @@ export class RelayedSocket extends Duplex {
     this.#listener = listener;
     // The TLS socket decides whether the connection ends with its input.
     socket.allowHalfOpen = true;
+    limitReadAhead(socket, limits.handshakeBytesMax);
     socket.on('readable', this.#onReadable);
     socket.on('end', () => (this.#isSecure ? this.push(null) : this.destroy()));
     socket.on('close', () => this.destroy());
   }
 
+  get isPastHellos(): boolean {
+    return this.#hellos === undefined;
+  }
+
   readonly #onReadable = (): void => {
-    if (this.#socket.readableLength > limits.handshakeBytesMax) this.#listener.onPartial();
     if (this.#isStepDue) return;
     this.#isStepDue = true;
     this.#listener.requestStep();
@@ -69,7 +73,9 @@ export class RelayedSocket extends Duplex {
     }
     this.#hellos = state === 'final' ? undefined : hellos;
     this.push(bytes);
-    if (!this.#isSecure && hellos === undefined) this.#listener.onPartial();
+    if (this.#isSecure) return;
+    // OpenSSL can accept a hello that counts as `retried`. Then certificates follow it.
+    if (hellos === undefined || hasEncryptedRecord(hellos)) this.#listener.onPartial();
   }
 
   /** From now on, all bytes pass. `secure` gets the addresses of the connection, which Node.js doesn't find. */

@@ -156,13 +156,23 @@ export class TlsAcceptor {
   }
 
   #relaySocket(pending: Pending): RelayedSocket {
+    let hasWaited = false;
+    const requestStep = (): void => this.#handshakes.addStep(pending, step);
     const step = (): void => {
+      const isFull = this.#partial.size >= limits.partialHandshakesMax;
+      if (isFull && relayed.isPastHellos && !hasWaited && !this.#partial.has(pending)) {
+        // Java sends its messages one by one. Once all have arrived, they displace no other client.
+        hasWaited = true;
+        const timer = setTimeout(requestStep, limits.partialHandshakeWaitMs);
+        relayed.once('close', () => clearTimeout(timer));
+        return;
+      }
       this.#relayed = relayed;
       relayed.continueHandshake();
       this.#relayed = undefined;
     };
     const relayed = new RelayedSocket(pending.socket, {
-      requestStep: () => this.#handshakes.addStep(pending, step),
+      requestStep,
       onPartial: () => this.#countPartial(pending),
     });
     return relayed;
