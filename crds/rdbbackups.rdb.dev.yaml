@@ -169,13 +169,17 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: an object has a name such as my-name, in lower case and without a namespace
                     claimName:
                       description: PersistentVolumeClaim in the namespace of the cluster.
                       type: string
                       minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: an object has a name such as my-name, in lower case and without a namespace
                 encryptionKey:
                   description: Encrypts the backups with AES-256-GCM. Without this key, nobody can restore them.
                   type: object
@@ -186,7 +190,9 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: an object has a name such as my-name, in lower case and without a namespace
                     key:
                       description: Entry of the Secret. It has at least 32 characters.
                       type: string

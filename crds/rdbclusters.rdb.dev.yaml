@@ -216,7 +216,9 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                            message: an object has a name such as my-name, in lower case and without a namespace
                 resources:
                   description: >-
                     Resources of each node. The memory budget and the number of threads depend on the limits.
@@ -414,7 +416,9 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: an object has a name such as my-name, in lower case and without a namespace
                     from:
                       description: Where the backup is. Name either s3 or claimName.
                       type: object
@@ -469,13 +473,17 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: an object has a name such as my-name, in lower case and without a namespace
                         claimName:
                           description: PersistentVolumeClaim in the namespace of the cluster.
                           type: string
                           minLength: 1
                           maxLength: 253
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: an object has a name such as my-name, in lower case and without a namespace
                     backup:
                       description: >-
                         Name of the backup. Without it, the newest complete one. If the store has backups of several
@@ -496,7 +504,9 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: an object has a name such as my-name, in lower case and without a namespace
                         key:
                           description: Entry of the Secret. It has at least 32 characters.
                           type: string
@@ -1843,7 +1853,9 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: an object has a name such as my-name, in lower case and without a namespace
                         key:
                           description: Entry of the Secret, such as `ca.crt`. It has the format PEM.
                           type: string
@@ -1896,7 +1908,9 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                message: an object has a name such as my-name, in lower case and without a namespace
                           key:
                             description: >-
                               Entry of the Secret with the password. Several lines are several valid passwords,
@@ -1957,7 +1971,9 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: an object has a name such as my-name, in lower case and without a namespace
                     hosts:
                       description: >-
                         With Managed: more DNS names or IP addresses with which clients connect. The certificate always has

@@ -93,7 +93,9 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: an object has a name such as my-name, in lower case and without a namespace
                     key:
                       description: Entry of the Secret.
                       type: string
@@ -108,7 +110,9 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: an object has a name such as my-name, in lower case and without a namespace
                     path:
                       description: Path of the file on the volume, such as `dump.rdb`.
                       type: string

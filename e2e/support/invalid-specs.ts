@@ -75,7 +75,7 @@ export const invalidClusters: readonly Row[] = [
   {
     why: 'a namespace in the name of a Secret',
     spec: { tls: { secretName: 'other/certificate' } },
-    message: /spec\.tls\.secretName in body should match/,
+    message: /spec\.tls\.secretName.*without a namespace/,
   },
   {
     why: 'TLS without a certificate',
