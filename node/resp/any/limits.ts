@@ -66,6 +66,8 @@ export const forwardingLimits = {
    * heartbeats wait longer behind them.
    */
   forwardUnsentBytesMax: 8 * mebibyte,
+  /** The start of a request that shows whether it is urgent. The longest urgent name must fit. */
+  urgentCommandBytes: 40,
   /**
    * With `transactions: PerSlot`, EXEC executes the transactions of so many slots at the same time. More: one client delays the
    * others.

@@ -8,11 +8,10 @@ import { forwardingLimits } from './limits.ts';
  */
 const urgentCommand =
   /^\*\d+\r\n\$\d+\r\n(COUNTRECEIVERS|CHANGEDKEYS|EVENTTYPES|CLIENT\r\n\$\d\r\n(UN)?PAUSE)\r\n/i;
-const urgentCommandBytes = 40;
 
 /** Both the sender and the receiver of a request check their own end of the connection. */
 export function mustAwaitBacklog(connection: RequestConnection, commands: Uint8Array): boolean {
   if (connection.unsentBytes <= forwardingLimits.forwardUnsentBytesMax) return false;
-  const start = Buffer.from(commands.subarray(0, urgentCommandBytes));
+  const start = Buffer.from(commands.subarray(0, forwardingLimits.urgentCommandBytes));
   return !urgentCommand.test(start.toString('latin1'));
 }
