@@ -96,6 +96,39 @@ describe('users of a cluster', function () {
     }
   });
 
+  it('lets such a user listen to its events as if it had database 0', async () => {
+    const legacy = redis({ username: 'legacy', password: 'legacy-secret' });
+    const [admin, listener] = [redis({ password: 'secret' }), redis({ password: 'secret' })];
+    const received = { legacy: [] as string[], listener: [] as string[] };
+    for (const event of ['message', 'pmessage']) {
+      legacy.on(event, (...words: string[]) => received.legacy.push(words.join(' ')));
+      listener.on(event, (...words: string[]) => received.listener.push(words.join(' ')));
+    }
+    const foreign = keyInSlotOfDatabase(1);
+    try {
+      await admin.config('SET', 'notify-keyspace-events', 'KE$');
+      await listener.subscribe('__keyevent@0__:set');
+      await legacy.subscribe('__keyevent@0__:set');
+      await legacy.psubscribe('__keyspace@0__:*', '__keyspace@*');
+      const last = once(listener, 'message');
+      await admin.pipeline().select(1).set('own', 1).exec();
+      await admin.pipeline().select(0).set(foreign, 1).exec();
+      await last;
+      await legacy.unsubscribe('__keyevent@0__:set');
+      await admin.config('SET', 'notify-keyspace-events', '');
+      expect(received).to.deep.equal({
+        legacy: [
+          '__keyspace@* __keyspace@1__:own set',
+          '__keyspace@0__:* __keyspace@0__:own set',
+          '__keyevent@0__:set own',
+        ],
+        listener: [`__keyevent@0__:set ${foreign}`],
+      });
+    } finally {
+      for (const client of [legacy, admin, listener]) client.disconnect();
+    }
+  });
+
   it('is used by plain clients, cluster clients and gRPC clients', async () => {
     const plain = redis({ username: 'app', password: 'app-secret' });
     const direct = new Cluster([{ host: localhost, port: cluster.ports[0]?.any ?? 0 }], {

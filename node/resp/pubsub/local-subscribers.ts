@@ -1,7 +1,8 @@
 /** The clients of one thread by the names that they listen to. Delivers messages to them in slices. */
 import type { ClientTime } from '../../runtime/client-time.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import type { NodeInterest } from './node-interest.ts';
+import { aliasOfEvent, databaseOfEvent, keyOfEvent } from './event-channels.ts';
+import type { NodeInterest, Pattern } from './node-interest.ts';
 import { PushFrames } from './push-frames.ts';
 import type { LocalPublication, Subscriber, SubscriptionKind } from './subscriptions.ts';
 
@@ -61,15 +62,31 @@ export class LocalSubscribers {
     if (!this.#isWaiting) this.#run();
   }
 
-  *#recipients(publication: LocalPublication): Generator<readonly [Listeners, PushFrames]> {
+  *#recipients(publication: LocalPublication): Generator<Recipients> {
+    const { channel, isSharded, isForMonitors = false } = publication;
+    const { interest } = this.#options;
+    const patterns = isSharded || isForMonitors ? [] : (interest.matchingPatterns(channel) ?? []);
+    yield* this.#findListeners(publication, patterns, false);
+    const alias = aliasOfEvent(publication);
+    if (alias === undefined) return;
+    // A pattern that matches both channels gets the event once.
+    const others = new Set(interest.matchingPatterns(alias)).difference(new Set(patterns));
+    yield* this.#findListeners({ ...publication, channel: alias }, others, true);
+  }
+
+  *#findListeners(
+    publication: LocalPublication,
+    patterns: Iterable<Pattern>,
+    isAlias: boolean,
+  ): Generator<Recipients> {
     const { channel, isSharded, isForMonitors = false } = publication;
     const kind = isSharded ? 'shard' : 'channel';
-    const listeners = this.#tables[isForMonitors ? 'monitor' : kind].get(channel);
-    if (listeners !== undefined) yield [listeners, new PushFrames(publication)];
-    if (isSharded || isForMonitors) return;
-    for (const { name } of this.#options.interest.matchingPatterns(channel) ?? []) {
-      const matching = this.#tables.pattern.get(name);
-      if (matching !== undefined) yield [matching, new PushFrames(publication, name)];
+    const listeners = this.#tables[isForMonitors ? 'monitor' : kind].get(channel)?.entries();
+    if (listeners !== undefined) yield { listeners, frames: new PushFrames(publication), isAlias };
+    for (const { name } of patterns) {
+      const matching = this.#tables.pattern.get(name)?.entries();
+      if (matching === undefined) continue;
+      yield { listeners: matching, frames: new PushFrames(publication, name), isAlias };
     }
   }
 
@@ -105,25 +122,24 @@ export class LocalSubscribers {
   #advance(delivery: Delivery): boolean {
     const { interest, time } = this.#options;
     for (;;) {
-      const { listeners, frames } = delivery;
-      if (listeners === undefined || frames === undefined) {
+      if (delivery.current === undefined) {
         // Patterns take their time also if none of them matches.
         if (interest.size('pattern') > 0 && time.isOverAfter(0)) return false;
         const next = delivery.recipients.next();
         if (next.done === true) return true;
-        delivery.listeners = next.value[0].entries();
-        delivery.frames = next.value[1];
-        continue;
+        delivery.current = next.value;
       }
+      const { listeners, frames, isAlias } = delivery.current;
       const isOver = time.isOverAfter(delivery.publication.message.length + costOfPush);
       if (isOver || this.#writes >= serverLimits.pushWritesMax) return false;
       const next = listeners.next();
       if (next.done === true) {
-        delivery.listeners = undefined;
+        delivery.current = undefined;
         continue;
       }
       const [subscriber, since] = next.value;
       if (since >= delivery.number || !mayReceive(subscriber, delivery.publication)) continue;
+      if (isAlias && subscriber.client.user.database === undefined) continue;
       if (subscriber.push(frames.for(subscriber.client.protocol))) this.#writes++;
     }
   }
@@ -134,24 +150,25 @@ function mayReceive(
   { client: { user }, isDirect }: Subscriber,
   publication: LocalPublication,
 ): boolean {
-  const { channel, eventOf, isForMonitors, message } = publication;
+  const { channel, eventOf, isForMonitors } = publication;
   // MONITOR shows all keys.
   if (isForMonitors) return user.isUnlimited;
   if (eventOf === undefined || !user.isLoggedIn) return user.isLoggedIn;
   if (eventOf === 'other-node' && isDirect) return false;
-  // An event names its database, as in `__keyevent@3__:set`, and its key.
-  const database = Number.parseInt(channel.slice(channel.indexOf('@') + 1), 10);
-  if (!user.mayUseDatabase(database)) return false;
-  const isOfKey = channel.startsWith('__keyspace');
-  const key = isOfKey ? Buffer.from(channel.slice(channel.indexOf(':') + 1), 'latin1') : message;
-  return user.mayAccess(key);
+  return user.mayUseDatabase(databaseOfEvent(channel)) && user.mayAccess(keyOfEvent(publication));
+}
+
+/** The listeners of one name that don't have the message yet, and the form in which they get it. */
+interface Recipients {
+  readonly listeners: MapIterator<[Subscriber, number]>;
+  readonly frames: PushFrames;
+  /** They listen to the result of `aliasOfEvent`. Only users with one database get the event there. */
+  readonly isAlias: boolean;
 }
 
 interface Delivery {
   readonly publication: LocalPublication;
   readonly number: number;
-  readonly recipients: Generator<readonly [Listeners, PushFrames]>;
-  /** The listeners that don't have the message yet, and the form in which they get it. */
-  listeners?: MapIterator<[Subscriber, number]> | undefined;
-  frames?: PushFrames;
+  readonly recipients: Generator<Recipients>;
+  current?: Recipients | undefined;
 }

@@ -14,6 +14,7 @@ import type { ClientTime } from '../../runtime/client-time.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { ProcessStatistics, ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Client } from '../client-state.ts';
+import { aliasOfEvent } from './event-channels.ts';
 import { LocalSubscribers } from './local-subscribers.ts';
 import { type InterestChange, NodeInterest } from './node-interest.ts';
 import { ClientSubscriptions, type Subscriber, type SubscriptionKind } from './subscriptions.ts';
@@ -262,11 +263,17 @@ export class PubSub {
       const goesToNodes = isForNodes && to === replicationHome;
       // Without time for the patterns, the thread gets the message, and matches them when it delivers it.
       const isSent = goesToNodes || (hasPatterns && time.isOverAfter(0));
-      if (!isSent && !this.interest.hasReceivers(to, channel, isSharded)) continue;
+      if (!isSent && !this.#hasReceivers(to, publication)) continue;
       this.#count('queuedBytes', publication);
       if (to === thread) this.#local.deliver(publication);
       else this.#mesh.send(to, { ...publication, isForNodes: goesToNodes });
     }
+  }
+
+  #hasReceivers(thread: number, publication: Publication): boolean {
+    if (this.interest.hasReceivers(thread, publication.channel, publication.isSharded)) return true;
+    const alias = aliasOfEvent(publication);
+    return alias !== undefined && this.interest.hasReceivers(thread, alias, false);
   }
 
   /** Whether a client of this node uses MONITOR. */
