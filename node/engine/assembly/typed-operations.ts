@@ -27,7 +27,7 @@ import {
   STOP_OUTPUT_FULL,
   STOP_PARK,
 } from './generated/constants';
-import { findForWriting, lookUp, sideToRead } from './commands/command-access';
+import { findAgain, findForWriting, lookUp, sideToRead } from './commands/command-access';
 import {
   ADDED,
   addToKey,
@@ -265,7 +265,7 @@ function runOperation(
     result.number = thread.length;
   }
   result.flags |= RESULT_NUMBER;
-  describeKey(result, recordIn(findForWriting(shard, cell, hash, key, length)));
+  describeKey(result, recordIn(findAgain(shard, cell, hash, key, length)));
   return STATUS_OK;
 }
 
@@ -349,7 +349,7 @@ function setOperation(
 ): i32 {
   const length = operation.keyLength;
   const flags = operation.flags;
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   let old: usize = slot == 0 ? 0 : recordIn(slot);
   if (old != 0 && isExpired(old, thread.nowMs)) old = 0;
   if (flags & IF_VERSION && !isVersion(shard, cell, operation, hash, key, old)) {
@@ -370,7 +370,7 @@ function setOperation(
   if (!setKey(thread, shard, cell, hash, slot, key, length, value, bytes, expiryMs)) {
     return STATUS_OUT_OF_MEMORY;
   }
-  const stored = findForWriting(shard, cell, hash, key, length);
+  const stored = findAgain(shard, cell, hash, key, length);
   if (stored != 0) describeKey(result, recordIn(stored));
   else describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
   return STATUS_OK;
@@ -402,7 +402,7 @@ function deleteOperation(
   key: usize,
   hash: u64,
 ): i32 {
-  const slot = findForWriting(shard, cell, hash, key, operation.keyLength);
+  const slot = findForWriting(thread, shard, cell, hash, key, operation.keyLength);
   if (slot == 0 || isExpired(recordIn(slot), thread.nowMs)) {
     describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_NOT_FOUND;
@@ -428,7 +428,7 @@ function touchOperation(
   key: usize,
   hash: u64,
 ): i32 {
-  const slot = findForWriting(shard, cell, hash, key, operation.keyLength);
+  const slot = findForWriting(thread, shard, cell, hash, key, operation.keyLength);
   if (slot == 0 || isExpired(recordIn(slot), thread.nowMs)) {
     describeAbsent(sideToRead(thread, shard, cell), result, hash, key, operation.keyLength);
     return STATUS_NOT_FOUND;
@@ -447,6 +447,6 @@ function touchOperation(
   }
   if (!putExpiry(thread, shard, cell, hash, slot, expiryMs, sequence)) return STATUS_OUT_OF_MEMORY;
   shard.sequence = sequence;
-  describeKey(result, recordIn(findForWriting(shard, cell, hash, key, operation.keyLength)));
+  describeKey(result, recordIn(findAgain(shard, cell, hash, key, operation.keyLength)));
   return STATUS_OK;
 }

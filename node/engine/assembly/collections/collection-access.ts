@@ -32,6 +32,7 @@ import {
   fail,
   failKeyTooLong,
   failWrongType,
+  findAgain,
   findForWriting,
   keyFits,
   liveRecordAt,
@@ -194,7 +195,7 @@ export function openTargetOf(
   type: u32,
 ): bool {
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record = liveRecordAt(thread, slot);
   thread.pageSide = changetype<usize>(sideOf(cell, hiddenSide(shard)));
   target.hash = hash;
@@ -354,7 +355,7 @@ export function storeHead(thread: Thread, target: Target, expiryMs: i64): bool {
   // The sweep finds the key of expired fields with this record.
   if (state.isExpiring != 0 && state.elements != 0 && !keepOwner(collection, target.key, target.length)) return false;
   // The pages can have moved the slot of the key.
-  target.slot = findForWriting(shard, cell, target.hash, target.key, target.length);
+  target.slot = findAgain(shard, cell, target.hash, target.key, target.length);
   if (state.elements == 0) {
     removeTarget(thread, target);
     return true;

@@ -150,7 +150,7 @@ function changeFields(thread: Thread, bytes: u32): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record = liveRecordAt(thread, slot);
   if (record != 0 && isCollection(record)) return failWrongType(thread);
   const before: u32 = record == 0 ? 0 : valueLength(record, textScratch(thread));

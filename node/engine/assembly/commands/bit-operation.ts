@@ -100,7 +100,7 @@ function operateOn(thread: Thread, shard: Shard, cell: Cell, operation: u32, rec
 function findSource(thread: Thread, shard: Shard, cell: Cell, index: u32): usize {
   const key = argumentAt(thread, index);
   const length = argumentLength(thread, index);
-  return liveRecordAt(thread, findForWriting(shard, cell, hashKey(key, length), key, length));
+  return liveRecordAt(thread, findForWriting(thread, shard, cell, hashKey(key, length), key, length));
 }
 
 /** An empty result removes the target. Returns false if there is no memory. */
@@ -115,7 +115,7 @@ function storeResult(
   const key = argumentAt(thread, TARGET);
   const length = argumentLength(thread, TARGET);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   if (total == 0) {
     if (slot != 0) putNothing(thread, shard, cell, hash, slot, ++shard.sequence);
     return true;

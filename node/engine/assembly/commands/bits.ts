@@ -26,6 +26,7 @@ import {
   failKeyTooLong,
   failOutOfMemory,
   failWrongType,
+  findAgain,
   findForWriting,
   keyFits,
   liveRecordAt,
@@ -86,7 +87,7 @@ export function setBit(thread: Thread): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record = liveRecordAt(thread, slot);
   if (record != 0 && isCollection(record)) return failWrongType(thread);
   const scratch = textScratch(thread);
@@ -105,7 +106,7 @@ export function setBit(thread: Thread): i32 {
       const result = overwriteValue(thread, shard, cell, key, length, at, numberScratch(thread), 1);
       if (result != OVERWRITTEN) return failOutOfMemory(thread);
       if (thread.transaction != 0) {
-        thread.ownBitmap = liveRecordAt(thread, findForWriting(shard, cell, hash, key, length));
+        thread.ownBitmap = liveRecordAt(thread, findAgain(shard, cell, hash, key, length));
       }
     }
   }

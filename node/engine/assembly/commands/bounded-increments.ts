@@ -74,7 +74,7 @@ export function incrementWithinBounds(thread: Thread): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record = liveRecordAt(thread, slot);
   if (record != 0 && isCollection(record)) return failWrongType(thread);
   const replied = options.isDecimal ? replyDecimalSum(thread, options, record) : replyIntegerSum(thread, options, record);

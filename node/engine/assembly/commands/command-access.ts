@@ -329,17 +329,27 @@ export function replyToRead(thread: Thread, answer: i64): i32 {
 
 /**
  * Returns the slot of a key on the hidden side, even if it has expired; 0 if it is absent. The
- * shard must be open.
+ * shard must be open. This counts as a use of the key, also if the command then changes nothing.
  */
 // @ts-ignore: decorator
 @inline
 export function findForWriting(
+  thread: Thread,
   shard: Shard,
   cell: Cell,
   hash: u64,
   key: usize,
   length: u32,
 ): usize {
+  const slot = findAgain(shard, cell, hash, key, length);
+  if (slot != 0) noteAccess(thread, recordIn(slot));
+  return slot;
+}
+
+/** As `findForWriting`, for a key whose use the command has already counted. */
+// @ts-ignore: decorator
+@inline
+export function findAgain(shard: Shard, cell: Cell, hash: u64, key: usize, length: u32): usize {
   return findSlot(sideOf(cell, hiddenSide(shard)), hash, key, length);
 }
 

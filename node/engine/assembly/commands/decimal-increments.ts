@@ -51,7 +51,7 @@ export function incrementByFloat(thread: Thread): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const free = (thread.out + 7) & ~7;
   const sum = changetype<LongDouble>(free + SUM_AT);
   const increment = changetype<LongDouble>(free + SUM_AT + 32);

@@ -179,7 +179,7 @@ function restoreKey(thread: Thread, replaces: bool, isAbsolute: bool): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   if (!replaces && slot != 0 && !isExpired(recordIn(slot), thread.nowMs)) {
     return fail(thread, MESSAGE_BUSY_KEY, MESSAGE_BUSY_KEY_LENGTH);
   }

@@ -70,7 +70,7 @@ export function expire(thread: Thread, unit: i64, since: i64): i32 {
   const key = argumentAt(thread, 1);
   const length = argumentLength(thread, 1);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record: usize = slot == 0 ? 0 : recordIn(slot);
   if (record == 0 || isExpired(record, thread.nowMs) || !meetsOptions(options, record, expiryMs)) {
     replyInteger(thread, 0);
@@ -133,7 +133,7 @@ export function persist(thread: Thread): i32 {
   const key = argumentAt(thread, 1);
   const length = argumentLength(thread, 1);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record: usize = slot == 0 ? 0 : recordIn(slot);
   if (record == 0 || !expires(record) || isExpired(record, thread.nowMs)) {
     replyInteger(thread, 0);

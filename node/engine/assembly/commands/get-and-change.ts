@@ -61,7 +61,7 @@ function getAndChange(thread: Thread, options: u32, expiryArgument: u32): i32 {
   const key = argumentAt(thread, 1);
   const length = argumentLength(thread, 1);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record: usize = slot == 0 ? 0 : recordIn(slot);
   if (record == 0 || isExpired(record, thread.nowMs)) {
     countMiss(thread);

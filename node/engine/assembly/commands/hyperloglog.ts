@@ -125,7 +125,7 @@ export function addElements(thread: Thread): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record = liveRecordAt(thread, slot);
   if (record != 0 && !isSketch(thread, record)) return failWith(thread, whyNoSketch(record));
   const first = record == 0 ? 2 : firstNews(thread, record);
@@ -257,14 +257,14 @@ export function mergeSketches(thread: Thread): i32 {
   for (let index: u32 = 1; index < thread.argc && result == CHANGED; index++) {
     const source = argumentAt(thread, index);
     const bytes = argumentLength(thread, index);
-    const record = liveRecordAt(thread, findForWriting(shard, cell, hashKey(source, bytes), source, bytes));
+    const record = liveRecordAt(thread, findForWriting(thread, shard, cell, hashKey(source, bytes), source, bytes));
     if (record == 0) continue;
     result = mergeRecord(thread, registers, record);
     if (result == CHANGED && encodingOf(valueBytes(record, textScratch(thread))) == DENSE) anyDense = true;
   }
   if (result == CHANGED) {
     const hash = hashKey(key, length);
-    const slot = findForWriting(shard, cell, hash, key, length);
+    const slot = findForWriting(thread, shard, cell, hash, key, length);
     const record = liveRecordAt(thread, slot);
     const expiryMs = record == 0 ? -1 : expiryOrNone(record);
     result = beginUnion(thread, record, registers, anyDense);

@@ -69,7 +69,7 @@ export function deleteKeys(thread: Thread): i32 {
     const key = argumentAt(thread, index);
     const length = argumentLength(thread, index);
     const hash = hashKey(key, length);
-    const slot = findForWriting(shard, cell, hash, key, length);
+    const slot = findForWriting(thread, shard, cell, hash, key, length);
     if (slot == 0) continue;
     if (!isExpired(recordIn(slot), thread.nowMs)) deleted++;
     putNothing(thread, shard, cell, hash, slot, sequence);
@@ -101,7 +101,7 @@ function deleteComparing(thread: Thread, argument: u32, comparison: u32): i32 {
   const key = argumentAt(thread, 1);
   const length = argumentLength(thread, 1);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const record: usize = slot == 0 ? 0 : recordIn(slot);
   const isThere = record != 0 && !isExpired(record, thread.nowMs);
   if (isThere && isCollection(record)) return failWrongType(thread);

@@ -53,6 +53,7 @@ import {
   failCrossSlot,
   failKeyTooLong,
   failOutOfMemory,
+  findAgain,
   findForWriting,
   keyFits,
   PROCEED,
@@ -68,7 +69,7 @@ import { recordIn } from '../twin/hash-table';
 function liveSlot(thread: Thread, shard: Shard, cell: Cell, index: u32): usize {
   const key = argumentAt(thread, index);
   const length = argumentLength(thread, index);
-  const slot = findForWriting(shard, cell, hashKey(key, length), key, length);
+  const slot = findForWriting(thread, shard, cell, hashKey(key, length), key, length);
   return slot == 0 || isExpired(recordIn(slot), thread.nowMs) ? 0 : slot;
 }
 
@@ -85,7 +86,7 @@ function storeTarget(thread: Thread, shard: Shard, cell: Cell, record: usize, se
   const key = argumentAt(thread, 2);
   const length = argumentLength(thread, 2);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   return storeRecord(thread, shard, cell, hash, slot, record, sequence, must);
 }
 
@@ -117,7 +118,7 @@ export function rename(thread: Thread, onlyNew: bool): i32 {
     const key = argumentAt(thread, 1);
     const length = argumentLength(thread, 1);
     const hash = hashKey(key, length);
-    const old = findForWriting(shard, cell, hash, key, length);
+    const old = findAgain(shard, cell, hash, key, length);
     // Unlike `putNothing`, this keeps the pages of a large collection, which belong to the new key now.
     removeReference(thread, shard, cell, hash, recordIn(old), sequence, old);
     // Otherwise the sweep of fields would find no key, and would treat their pages as garbage.

@@ -141,7 +141,7 @@ function allMatch(thread: Thread, shard: Shard, cell: Cell, first: u32, end: u32
   for (let index = first; index < end; index += 2) {
     const key = argumentAt(thread, index);
     const length = argumentLength(thread, index);
-    const slot = findForWriting(shard, cell, hashKey(key, length), key, length);
+    const slot = findForWriting(thread, shard, cell, hashKey(key, length), key, length);
     const isThere = slot != 0 && !isExpired(recordIn(slot), thread.nowMs);
     if (isThere != exists) return false;
   }
@@ -160,7 +160,7 @@ function setPair(
   const key = argumentAt(thread, index);
   const length = argumentLength(thread, index);
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   let expiryMs = expiry;
   if (options & NO_NEW_EXPIRY && slot != 0 && !isExpired(recordIn(slot), thread.nowMs)) {
     expiryMs = expiryOrNone(recordIn(slot));

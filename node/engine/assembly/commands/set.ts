@@ -118,7 +118,7 @@ function storeValue(thread: Thread, options: u32, expiry: i64, compared: u32, va
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   let expiryMs = expiry;
   let old: usize = 0;
   if (options & NEEDS_OLD) {

@@ -166,7 +166,7 @@ function sortToKey(thread: Thread, shard: Shard, cell: Cell, argument: u32): i32
   if (started != PROCEED) return started;
   const key = argumentAt(thread, 1);
   const length = argumentLength(thread, 1);
-  const record = liveRecordAt(thread, findForWriting(shard, cell, hashKey(key, length), key, length));
+  const record = liveRecordAt(thread, findForWriting(thread, shard, cell, hashKey(key, length), key, length));
   if (record != 0 && !isSortable(record)) return failWrongType(thread);
   const target = targetOf(thread);
   if (record == 0) {

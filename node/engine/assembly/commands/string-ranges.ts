@@ -92,7 +92,7 @@ export function setRange(thread: Thread): i32 {
   const bytes = argumentLength(thread, 3);
   if (bytes == 0) {
     // Writes nothing, whatever the offset. The reply is the current length.
-    const slot = findForWriting(shard, cell, hashKey(key, length), key, length);
+    const slot = findForWriting(thread, shard, cell, hashKey(key, length), key, length);
     const isThere = slot != 0 && !isExpired(recordIn(slot), thread.nowMs);
     if (isThere && isCollection(recordIn(slot))) return failWrongType(thread);
     replyInteger(thread, isThere ? valueLength(recordIn(slot), textScratch(thread)) : 0);

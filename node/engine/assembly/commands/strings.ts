@@ -152,7 +152,7 @@ export function setIfAbsent(thread: Thread): i32 {
   const started = startWrite(thread, shard);
   if (started != PROCEED) return started;
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   if (slot != 0 && !isExpired(recordIn(slot), thread.nowMs)) {
     replyInteger(thread, 0);
     return PROCEED;

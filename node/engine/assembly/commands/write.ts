@@ -267,7 +267,7 @@ export const OVERWRITTEN: i32 = 0;
  */
 export function addToKey(thread: Thread, shard: Shard, cell: Cell, key: usize, length: u32, by: i64): i32 {
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   let value: i64 = 0;
   let expiryMs: i64 = -1;
   if (slot != 0 && !isExpired(recordIn(slot), thread.nowMs)) {
@@ -317,7 +317,7 @@ export function overwriteValue(
   bytes: u32,
 ): i32 {
   const hash = hashKey(key, length);
-  const slot = findForWriting(shard, cell, hash, key, length);
+  const slot = findForWriting(thread, shard, cell, hash, key, length);
   const scratch = textScratch(thread);
   let from: usize = 0;
   let old: u32 = 0;

@@ -52,12 +52,12 @@ function storeAccess(thread: Thread, record: usize, word: u32): void {
   if ((word & BITS_MASK) != bits) store<u32>(record, (word & ~BITS_MASK) | bits);
 }
 
-/** A write makes a new record. It keeps the number of uses of the old one, and is a use itself. */
+/** A write makes a new record. It keeps the number of uses of the old one, which includes this write. */
 // @ts-ignore: decorator
 @inline
 export function keepUses(thread: Thread, before: usize, record: usize): void {
   if (thread.accessMark != COUNTS_USES || before == 0) return;
-  store<u32>(record, (load<u32>(record) & ~BITS_MASK) | countUse(thread, load<u32>(before)));
+  store<u32>(record, (load<u32>(record) & ~BITS_MASK) | (load<u32>(before) & BITS_MASK));
 }
 
 function decayTime(thread: Thread): u32 {

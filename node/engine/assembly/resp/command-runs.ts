@@ -406,7 +406,7 @@ function executeSet(thread: Thread, shard: Shard, entry: Entry): bool {
   // `readRun` has already asked the gate. Test builds check that the answer is still the same.
   if (CHECK_RUNS && admitWrite(thread, shard) != MAY_RUN) unreachable();
   const cell = cellOf(entry);
-  const slot = findForWriting(shard, cell, entry.hash, entry.key, entry.length);
+  const slot = findForWriting(thread, shard, cell, entry.hash, entry.key, entry.length);
   thread.command = CMD_SET;
   return setKey(thread, shard, cell, entry.hash, slot, entry.key, entry.length, entry.value, entry.bytes, -1);
 }

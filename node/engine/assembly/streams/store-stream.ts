@@ -19,7 +19,7 @@ import {
   removePage,
   writeHead,
 } from '../collections/page-records';
-import { fail, failOutOfMemory, findForWriting, PROCEED } from '../commands/command-access';
+import { fail, failOutOfMemory, findAgain, PROCEED } from '../commands/command-access';
 import { storeRecord } from '../commands/write';
 import { copyBytes } from '../memory/bytes';
 import { mayPassBudget } from '../memory/runs';
@@ -139,7 +139,7 @@ export function storeStreamHead(thread: Thread, target: Target, expiryMs: i64): 
   const shard = changetype<Shard>(target.shard);
   const cell = changetype<Cell>(target.cell);
   // The pages can have moved the slot of the key.
-  const slot = findForWriting(shard, cell, target.hash, target.key, target.length);
+  const slot = findAgain(shard, cell, target.hash, target.key, target.length);
   const value = joinScratch(thread);
   const bytes = writeHead(target.collection, value, FIELD_BYTES);
   // A head that replaces another one needs no more memory. So only the pages decide whether a change fits.
