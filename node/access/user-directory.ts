@@ -1,4 +1,5 @@
 /** The users that a data thread knows. It decides who a client is. */
+import { createSecretKey } from 'node:crypto';
 import { defaultUser, type UserRights } from '@r-db/proto/users.ts';
 import { LoginLimiter } from './login-limiter.ts';
 import { digestPassword, includesDigest } from './passwords.ts';
@@ -41,6 +42,7 @@ export class UserDirectory {
   readonly #limiter = new LoginLimiter();
   readonly #onFailure: (failure: LoginFailure) => void;
   #table: UserTable = openToAll;
+  #key = createSecretKey(openToAll.key);
 
   constructor(
     table: UserTable = openToAll,
@@ -72,6 +74,7 @@ export class UserDirectory {
   /** Applies the new rights to existing connections, too. Those of a removed user can do nothing. */
   update(table: UserTable): void {
     this.#table = table;
+    this.#key = createSecretKey(table.key);
     this.guest.setRights(table.isRequired ? undefined : { access: 'Admin', keys: ['*'] });
     const names = new Set(table.isRequired ? table.users.map(({ name }) => name) : []);
     for (const [name, user] of this.#users) {
@@ -100,7 +103,7 @@ export class UserDirectory {
     }
     const mayTry = isRepeated === true || this.#limiter.mayTry(address, name, nowMs);
     if (!mayTry) return 'too-many';
-    const digest = digestPassword(this.#table.key, password);
+    const digest = digestPassword(this.#key, password);
     const user = this.#users.get(name);
     if (includesDigest(this.#find(name)?.digests ?? [digest], digest) && user !== undefined) {
       return user;

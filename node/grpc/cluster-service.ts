@@ -11,6 +11,7 @@ import type {
 } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { findShard } from '@r-db/proto/slot-ranges.ts';
 import type { Topology, TopologyShard } from '../runtime/topology.ts';
+import { listenForAbort } from './abort-listeners.ts';
 import { requireAdmin, userOf } from './authorize.ts';
 import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
@@ -59,7 +60,7 @@ async function streamTopology(
   const unsubscribe = context.topology.subscribe(() => wake());
   const wakeUp = (): void => wake();
   call.once('cancelled', wakeUp);
-  context.closing.addEventListener('abort', wakeUp);
+  const stopListening = listenForAbort(context.closing, wakeUp);
   try {
     while (!call.cancelled && !context.closing.aborted) {
       const changed = new Promise<void>((resolve) => {
@@ -79,7 +80,7 @@ async function streamTopology(
     call.end();
   } finally {
     unsubscribe();
-    context.closing.removeEventListener('abort', wakeUp);
+    stopListening();
   }
 }
 

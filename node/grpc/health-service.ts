@@ -8,6 +8,7 @@ import {
   type HealthServer,
   HealthCheckResponse_ServingStatus as ServingStatus,
 } from '@r-db/proto/generated/grpc/health/v1/health.ts';
+import { listenForAbort } from './abort-listeners.ts';
 import { writeMessage } from './calls.ts';
 import { serviceError } from './status.ts';
 
@@ -79,12 +80,12 @@ export class HealthReporter {
     await new Promise<void>((resolve) => {
       const settle = (): void => {
         this.#listeners.delete(settle);
-        this.#closing.removeEventListener('abort', settle);
+        stopListening();
         call.off('cancelled', settle);
         resolve();
       };
       this.#listeners.add(settle);
-      this.#closing.addEventListener('abort', settle);
+      const stopListening = listenForAbort(this.#closing, settle);
       call.once('cancelled', settle);
     });
   }

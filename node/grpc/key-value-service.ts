@@ -9,6 +9,7 @@ import type {
 import { Consistency } from '@r-db/proto/generated/rdb/v1/common.ts';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { KeyValueService, type OperationResult } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { listenForAbort } from './abort-listeners.ts';
 import type { RequestCase } from './accept-operation.ts';
 import { userOf } from './authorize.ts';
 import { runBatch } from './batch.ts';
@@ -129,11 +130,11 @@ async function readUnlessAborted(requests: AsyncIterator<Uint8Array>, signal: Ab
   // Each read needs its own promise, because a pending one keeps the results of all its races.
   const { promise, resolve } = Promise.withResolvers<undefined>();
   const onAbort = (): void => resolve(undefined);
-  signal.addEventListener('abort', onAbort);
+  const stopListening = listenForAbort(signal, onAbort);
   try {
     return await Promise.race([requests.next(), promise]);
   } finally {
-    signal.removeEventListener('abort', onAbort);
+    stopListening();
   }
 }
 

@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -11,6 +12,22 @@ function collectGarbage(): void {
 }
 
 describe('an open stream of batches', () => {
+  it('shares one listener for the shutdown with all others', async () => {
+    const closing = new AbortController();
+    const context = { users: { isRequired: false }, closing: closing.signal };
+    let ended = 0;
+    const call = {
+      end: () => ended++,
+      [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }),
+    };
+    const service = keyValueService(context as never, () => {});
+    for (let count = 0; count < 100; count++) service['stream']?.(call as never, () => {});
+    expect(getEventListeners(closing.signal, 'abort')).to.have.length(1);
+    closing.abort();
+    await nextTurn();
+    expect(ended).to.equal(100);
+  });
+
   it('keeps no requests that it has answered', async () => {
     const kept = Promise.withResolvers<number>();
     const context = {
