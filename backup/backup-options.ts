@@ -68,18 +68,19 @@ function openStore(store: string, environment: NodeJS.ProcessEnv): BackupStore {
   if (!store.startsWith('s3:')) return new FolderStore(store);
   const [, bucket, prefix = ''] = /^s3:\/\/([^/]+)(?:\/(.*?))?\/*$/.exec(store) ?? [];
   if (bucket === undefined) throw new BackupError(`"${store}" must be s3://BUCKET/FOLDER`);
-  const {
-    AWS_ACCESS_KEY_ID: accessKeyId,
-    AWS_SECRET_ACCESS_KEY: secretAccessKey,
-    AWS_SESSION_TOKEN: sessionToken,
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_REGION: region = 'us-east-1',
-  } = environment;
+  // The values of a Secret often end with a line break.
+  const readVariable = (name: string) => environment[name]?.trim() || undefined;
+  const accessKeyId = readVariable('AWS_ACCESS_KEY_ID');
+  const secretAccessKey = readVariable('AWS_SECRET_ACCESS_KEY');
   if (!accessKeyId || !secretAccessKey) {
     throw new BackupError('S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
   }
-  const access = { accessKeyId, secretAccessKey, sessionToken, endpoint: endpoint || undefined };
-  return new S3Store({ bucket, prefix, region, ...access });
+  return new S3Store({
+    ...{ bucket, prefix, accessKeyId, secretAccessKey },
+    sessionToken: readVariable('AWS_SESSION_TOKEN'),
+    endpoint: readVariable('AWS_ENDPOINT_URL'),
+    region: readVariable('AWS_REGION') ?? 'us-east-1',
+  });
 }
 
 function parse(args: readonly string[]) {

@@ -10,6 +10,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import { readArguments } from './backup-options.ts';
 import { MissingObjectError } from './backup-store.ts';
 import { s3PartBytes } from './limits.ts';
 import { S3Store } from './s3-store.ts';
@@ -44,6 +45,16 @@ describe('the S3 store', function () {
   after(async () => {
     await server.close();
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  it('accepts variables that end with a line break', async () => {
+    const given = await readArguments(['list', 's3://backups/empty'], {
+      AWS_ACCESS_KEY_ID: `${login.accessKeyId}\n`,
+      AWS_SECRET_ACCESS_KEY: `${login.secretAccessKey}\r\n`,
+      AWS_REGION: `${options.region}\n`,
+      AWS_ENDPOINT_URL: `${options.endpoint}\n`,
+    });
+    expect(await given?.store.list()).to.deep.equal([]);
   });
 
   async function* chunks(bytes: number): AsyncGenerator<Uint8Array> {
