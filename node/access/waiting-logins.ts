@@ -7,6 +7,10 @@ export class WaitingLogins<Connection> {
   readonly #byAddress = new Map<string, Set<Connection>>();
   readonly #addresses = new Map<Connection, string>();
 
+  get size(): number {
+    return this.#addresses.size;
+  }
+
   add(connection: Connection, address: string): void {
     const ofAddress = this.#byAddress.get(address) ?? new Set();
     this.#byAddress.set(address, ofAddress.add(connection));

@@ -184,6 +184,22 @@ describe('users', () => {
       ['FLUSHALL', '+OK\r\n'],
     ]));
 
+  it('get the place of a stranger at another thread', async () => {
+    await using served = await serveResp({ users, threads: 2 });
+    await using clients = new AsyncDisposableStack();
+    // The kernel chooses the thread of each connection.
+    for (let connectionsMax = 1; connectionsMax <= 12; connectionsMax++) {
+      served.change({ connectionsMax });
+      await using stranger = await RawClient.connect(served.port);
+      await stranger.expect(['PING'], noAuth);
+      const user = clients.use(await RawClient.connect(served.port));
+      await user.expect(['AUTH', 'default-secret'], '+OK\r\n');
+      expect(await stranger.rest()).to.equal('');
+    }
+    await using last = await RawClient.connect(served.port);
+    expect(await last.rest()).to.equal('-ERR max number of clients reached\r\n');
+  });
+
   it('get the place of a connection without a login, and keep it', async () => {
     await using served = await serveResp({ users, settings: { connectionsMax: 2 } });
     await using first = await RawClient.connect(served.port);

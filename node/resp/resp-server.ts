@@ -1,7 +1,6 @@
 /** The RESP listener of one data thread, with all its connections. */
 import type { Socket } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
-import { WaitingLogins } from '../access/waiting-logins.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { Listeners } from '../runtime/listeners.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
@@ -11,6 +10,7 @@ import type { RequestRouter } from './any/request-router.ts';
 import { ScriptSharing } from './any/script-sharing.ts';
 import { BrokenWaiters } from './broken-waiters.ts';
 import { ClientPause } from './client-pause.ts';
+import { ClientPlaces } from './client-places.ts';
 import { Client } from './client-state.ts';
 import { answerQuestion } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
@@ -55,7 +55,7 @@ export class RespServer {
   readonly #tls: TlsAcceptor | undefined;
   readonly #connections = new Map<number, RespConnection>();
   readonly #brokenWaiters = new BrokenWaiters(this.#connections);
-  readonly #waitingLogins = new WaitingLogins<Newcomer>();
+  readonly #places: ClientPlaces;
   /** The ports `direct` and `any`, and both external ones, as far as they are open. */
   readonly #listeners: Listeners[] = [];
   readonly #timer: NodeJS.Timeout;
@@ -80,6 +80,7 @@ export class RespServer {
     this.#options = options;
     this.#services = services;
     this.#statistics = statistics;
+    this.#places = new ClientPlaces(services, statistics);
     this.#times = options.times ?? serverLimits;
     this.#lingerMs = this.#times.lingerMs;
     const bounds = options.bounds ?? smallBounds;
@@ -328,20 +329,20 @@ export class RespServer {
 
   #accept(socket: Socket, entrance: Entrance): void {
     const { statistics } = this.#context;
-    if (!this.#takePlace()) {
+    if (!this.#places.takePlace()) {
       this.#refuse(socket, 'ERR max number of clients reached');
       return;
     }
     const newcomer: Newcomer = { connection: socket, tcp: probedHandleOf(socket) };
     if (this.#services.users.isRequired) {
-      this.#waitingLogins.add(newcomer, socket.remoteAddress ?? '');
+      this.#places.addStranger(newcomer, socket.remoteAddress ?? '');
     }
     if (this.#tls === undefined) {
       this.#open(socket, entrance, newcomer);
       return;
     }
     const freePlace = (): void => {
-      this.#waitingLogins.delete(newcomer);
+      this.#places.removeStranger(newcomer);
       statistics.closeConnection();
     };
     this.#tls.accept(socket, {
@@ -354,24 +355,12 @@ export class RespServer {
     });
   }
 
-  /** Counts a new connection. If the node is full, it replaces one of this thread that has not logged in. */
-  #takePlace(): boolean {
-    const { settings, users } = this.#services;
-    if (this.#statistics.openConnection(settings().connectionsMax)) return true;
-    const replaced = users.isRequired ? this.#waitingLogins.takeLeastWanted() : undefined;
-    if (replaced === undefined) return false;
-    this.#statistics.add('connectionsRefused', 1);
-    // Its place becomes free later in this turn of the event loop.
-    replaced.connection.destroy();
-    return this.#statistics.openConnection(Number.POSITIVE_INFINITY);
-  }
-
   /** Begins to serve a connection that is already counted. */
   #open(socket: Socket, { router, ...entrance }: Entrance, newcomer: Newcomer): void {
     const { statistics } = this.#context;
     const handle = this.#services.engine.openConnection();
     if (handle === 0) {
-      this.#waitingLogins.delete(newcomer);
+      this.#places.removeStranger(newcomer);
       statistics.closeConnection();
       this.#refuse(socket, 'OOM no memory is left for another connection');
       return;
@@ -396,7 +385,7 @@ export class RespServer {
     limitStrangerRecords(socket, client);
     this.#connections.set(client.id, connection);
     newcomer.connection = connection;
-    client.endLoginWait = this.#waitingLogins.delete.bind(this.#waitingLogins, newcomer);
+    client.endLoginWait = this.#places.removeStranger.bind(this.#places, newcomer);
   }
 
   #refuse(socket: Socket, error: string): void {
@@ -429,6 +418,7 @@ export class RespServer {
     statistics.set('unsentBytes', this.#unsent.bytes);
     cutOffWaitingInput(this.#context, this.#connections);
     this.#brokenWaiters.closeBroken();
+    this.#places.closeSurplus();
     this.#senders.check();
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();

@@ -283,6 +283,11 @@ export const serverLimits = {
   matchedChannelBytesMax: 256,
   /** Time between checks for slow readers, slow senders and lingering connections. */
   tickMs: 250,
+  /**
+   * Connections above the maximum, until another thread closes as many strangers in its next tick.
+   * More: they use more of the spare memory. Fewer: users get in more slowly.
+   */
+  borrowedPlacesMax: 32,
   /** Connections that one tick checks for clients that have gone. Each can need some system calls. */
   probedConnectionsMax: 256,
   /**

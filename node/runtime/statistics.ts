@@ -21,6 +21,8 @@ export const counterNames = [
   'largeScripts',
   'failedLogins',
   'refusedLogins',
+  /** Connections of Redis clients that have not logged in yet. */
+  'waitingLogins',
   'parked',
   'blockedClients',
   'parkedTotal',
