@@ -6,8 +6,8 @@ import { limits } from './limits.ts';
 
 /** The type of the records of a handshake, and so the first byte of a TLS connection. */
 export const handshakeRecord = 0x16;
-const encryptedRecord = 0x17;
-const clientHello = 1;
+export const encryptedRecord = 0x17;
+export const clientHello = 1;
 const keyShare = 51;
 /** OpenSSL makes no objects of these extensions: server name, padding, ticket, pre-shared key, encrypted hello. */
 const opaqueExtensions: ReadonlySet<number> = new Set([0, 21, 35, 41, 0xfe0d, keyShare]);

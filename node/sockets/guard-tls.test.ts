@@ -6,7 +6,8 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { limits } from './limits.ts';
-import { cipherSuite, expandLabel, sealFirstRecord } from './testing/tls-records.ts';
+import { expandLabel } from './record-keys.ts';
+import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
 const certificates = { ...makeAuthority().issue('node'), authorities: undefined };

@@ -28,9 +28,20 @@ export const limits = {
   handshakeSliceMs: 2,
   /**
    * All bytes of a client's handshake, if it can contain certificates. Four of them with RSA keys of 4,096 bits
-   * need half of this. Larger: a stranger's chain stalls the thread for longer, about 6 ms for each KiB.
+   * need half of this. Larger: a stranger's chain stalls the thread for longer.
    */
   handshakeBytesMax: 16 * 1024,
+  /** Certificates of one client. Ordinary ones send up to four. Each signature can take 5 ms. */
+  chainCertificatesMax: 10,
+  /** Records until their end. Enough for the longest handshake in records of 256 bytes. More: decryption takes longer. */
+  chainRecordsMax: 80,
+  /** RSA keys in them: 8,192 and 32 bits, and a byte for the sign. Larger: signatures take longer. */
+  rsaModulusBytesMax: 1025,
+  rsaExponentBytesMax: 5,
+  /** The subject or issuer of a certificate. Ordinary ones have up to 200 bytes. */
+  certificateNameBytesMax: 1024,
+  /** Its sources of revocation lists. Ordinary ones have up to three. OpenSSL can copy the issuer for each. */
+  distributionPointsMax: 8,
   /** A ClientHello. Ordinary ones have up to 2 KiB, and a session ticket can add the client's certificate. */
   helloBytesMax: 12 * 1024,
   /** Its lists, such as ciphers and issuers. Ordinary ones have 400 bytes. Each byte can need 50 in OpenSSL. */

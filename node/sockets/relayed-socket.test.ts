@@ -19,7 +19,7 @@ const ignore = (): void => {};
 for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
   describe(`a client with certificates in ${version}`, () => {
     it('can send much data with the end of its handshake, and close its side', async () => {
-      await using link = await connectWithChain(version, 20);
+      await using link = await connectWithChain(version, 5);
       link.client.end(data);
       const socket = await link.accepted;
       expect(socket?.remotePort).to.equal(link.client.localPort);
@@ -28,7 +28,7 @@ for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
     });
 
     it('is refused with a long chain', async () => {
-      await using link = await connectWithChain(version, 100);
+      await using link = await connectWithChain(version, 9);
       expect((await link.accepted) === undefined).to.equal(true);
     });
   });
@@ -86,7 +86,7 @@ describe('an invalid record from a client with certificates', () => {
   });
 });
 
-/** The client's certificate is valid, and `others` of about 300 bytes follow it. */
+/** The client's certificate is valid, and `others` of about 2,000 bytes follow it. */
 async function connectWithChain(maxVersion: SecureVersion, others: number) {
   const certificates = { ...authority.issue('node'), authorities: authority.certificate };
   const acceptor = new TlsAcceptor({ ...certificates, clients: 'Required' });
@@ -96,7 +96,7 @@ async function connectWithChain(maxVersion: SecureVersion, others: number) {
   const server = createServer(options, (socket) => acceptor.accept(socket, listener));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  const cert = own.certificate + makeAuthority('other').certificate.repeat(others);
+  const cert = own.certificate + makeAuthority('other'.repeat(170)).certificate.repeat(others);
   const client = connect(port, '127.0.0.1', {
     cert,
     key: own.key,

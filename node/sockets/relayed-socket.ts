@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { ChainGate } from './chain-gate.ts';
 import { checkHellos, hasEncryptedRecord } from './client-hello.ts';
 import { copyChunks, limitReadAhead } from './compact-chunks.ts';
 import { limits } from './limits.ts';
@@ -21,6 +22,7 @@ export interface RelayListener {
  * cause an alert at any time. So the TLS socket skips empty writes, and gets no input after its shutdown.
  */
 export class RelayedSocket extends Duplex {
+  readonly gate = new ChainGate();
   readonly #socket: Socket;
   readonly #listener: RelayListener;
   /** All bytes so far; undefined: no other hello can follow. */
@@ -39,6 +41,8 @@ export class RelayedSocket extends Duplex {
     socket.on('readable', this.#onReadable);
     socket.on('end', () => (this.#isSecure ? this.push(null) : this.destroy()));
     socket.on('close', () => this.destroy());
+    // Before its first read, a stream would deliver bytes in a later tick.
+    this.read(0);
   }
 
   get isPastHellos(): boolean {
@@ -67,7 +71,7 @@ export class RelayedSocket extends Duplex {
     this.#bytesLeft -= bytes.length;
     const hellos = this.#hellos && copyChunks([this.#hellos, bytes]);
     const state = hellos && checkHellos(hellos);
-    if (state === 'refused') {
+    if (state === 'refused' || !this.gate.admitBytes(bytes)) {
       this.destroy();
       return;
     }

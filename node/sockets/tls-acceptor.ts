@@ -192,6 +192,7 @@ export class TlsAcceptor {
       rejectUnauthorized: clients === 'Required',
       ...(this.#protocols.length === 0 ? {} : { ALPNProtocols: [...this.#protocols] }),
     });
+    server.on('keylog', (line, socket) => this.#relayed?.gate.addSecret(line, socket));
     server.on('secureConnection', (socket) => {
       this.#relayed?.endHandshake(socket);
       const name = nameOf(socket);

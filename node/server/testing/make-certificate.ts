@@ -31,7 +31,7 @@ const objects = {
 };
 
 /** Encodes one element of ASN.1. Java checks signatures only if each length has no leading zeros. */
-function der(tag: number, ...content: readonly Uint8Array[]): Buffer {
+export function der(tag: number, ...content: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(content);
   const hex = body.length.toString(16);
   const length = Buffer.from(hex.padStart(hex.length + (hex.length % 2), '0'), 'hex');

@@ -1,5 +1,6 @@
 /** Builds records of TLS 1.3 that no ordinary client sends (RFC 8446). */
-import { createCipheriv, createHmac } from 'node:crypto';
+import { createCipheriv } from 'node:crypto';
+import { expandLabel } from '../record-keys.ts';
 
 /** The connection must use this cipher suite. */
 export const cipherSuite = 'TLS_AES_128_GCM_SHA256';
@@ -15,10 +16,4 @@ export function sealFirstRecord(secret: Buffer, content: string): Buffer {
     cipher.final(),
     cipher.getAuthTag(),
   ]);
-}
-
-export function expandLabel(secret: Buffer, label: string, bytes: number): Buffer {
-  const name = Buffer.from(`tls13 ${label}`);
-  const info = Buffer.from([0, bytes, name.length, ...name, 0, 1]);
-  return createHmac('sha256', secret).update(info).digest().subarray(0, bytes);
 }

@@ -1,0 +1,153 @@
+import { generateKeyPairSync, type KeyPairKeyObjectResult, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { type ConnectionOptions, connect, DEFAULT_CIPHERS } from 'node:tls';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { der, makeAuthority } from '../server/testing/make-certificate.ts';
+import { ChainGate } from './chain-gate.ts';
+import { limits } from './limits.ts';
+import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
+import { TlsAcceptor } from './tls-acceptor.ts';
+
+const hex = (text: string) => Buffer.from(text, 'hex');
+const list = (...members: Buffer[]) => der(0x30, ...members);
+const integer = (bytes: number) => der(2, Buffer.alloc(bytes, 1));
+const vector = (bytes: Buffer, width: number) =>
+  hex(bytes.length.toString(16).padStart(2 * width, '0') + bytes.toString('hex'));
+const record = (bytes: Buffer) => Buffer.concat([hex('160303'), vector(bytes, 2)]);
+const keyOf = (pair: KeyPairKeyObjectResult): Buffer =>
+  pair.publicKey.export({ type: 'spki', format: 'der' });
+const curveKey = (namedCurve: string, paramEncoding: 'named' | 'explicit' = 'named') =>
+  keyOf(generateKeyPairSync('ec', { namedCurve, paramEncoding }));
+const rsaKey = ({ modulus = 1025, exponent = 3 }) =>
+  list(
+    hex('300d06092a864886f70d0101010500'),
+    der(3, hex('00'), list(integer(modulus), integer(exponent))),
+  );
+
+function buildCertificate({ key = curveKey('P-256'), issuer = list(), points = 1 } = {}): Buffer {
+  const algorithm = hex('300506032b6570');
+  const time = der(23, Buffer.from('200101000000Z'));
+  const extension = list(hex('0603551d1f'), der(4, list(hex('3004a002a100'.repeat(points)))));
+  const fields = [hex('a003020102'), integer(1), algorithm, issuer, list(time, time), list(), key];
+  return list(list(...fields, der(0xa3, list(extension))), algorithm, hex('030100'));
+}
+
+/** Returns the message Certificate of TLS 1.2. */
+function buildMessage(...chain: Buffer[]): Buffer {
+  const entries = Buffer.concat(chain.map((one) => vector(one, 3)));
+  return Buffer.concat([hex('0b'), vector(vector(entries, 3), 3)]);
+}
+
+const admitsChain = (...chain: Buffer[]) =>
+  new ChainGate().admitBytes(record(buildMessage(...chain)));
+const ordinary = buildCertificate();
+const explicit = buildCertificate({ key: curveKey('P-256', 'explicit') });
+
+describe('the gate for chains of certificates', () => {
+  it('admits ordinary keys', () => {
+    const brainpool = [256, 384, 512].map((bits) => `brainpoolP${bits}r1`);
+    const kinds = ['ed25519', 'ed448', 'ml-dsa-44', 'ml-dsa-65', 'ml-dsa-87', 'rsa', 'rsa-pss'];
+    const keys = [
+      ...['P-256', 'P-384', 'P-521', 'secp256k1', ...brainpool].map((name) => curveKey(name)),
+      ...kinds.map((kind) => keyOf(generateKeyPairSync(kind as 'rsa', { modulusLength: 512 }))),
+      rsaKey({}),
+    ];
+    expect(keys.map((key) => admitsChain(buildCertificate({ key })))).not.to.include(false);
+  });
+
+  for (const [name, fields] of Object.entries({
+    'a curve with costly square roots': { key: curveKey('P-224') },
+    'a long modulus': { key: rsaKey({ modulus: 2048 }) },
+    'a long exponent': { key: rsaKey({ exponent: 384 }) },
+    'a long name': { issuer: list(Buffer.alloc(limits.certificateNameBytesMax + 1)) },
+    'many distribution points': { points: limits.distributionPointsMax + 1 },
+    'an open length': { issuer: hex('3080') },
+    'a padded length': { issuer: hex('308100') },
+    'a long tag': { key: Buffer.concat([rsaKey({}), hex('bf03023000')]) },
+  })) {
+    it(`refuses ${name}`, () => {
+      expect(admitsChain(ordinary, buildCertificate(fields))).to.equal(false);
+    });
+  }
+
+  it('bounds the numbers of certificates and records', () => {
+    const chain = Array<Buffer>(limits.chainCertificatesMax).fill(ordinary);
+    expect([admitsChain(...chain), admitsChain(...chain, ordinary)]).to.deep.equal([true, false]);
+    const records = hex('1603030000'.repeat(limits.chainRecordsMax + 1));
+    expect(new ChainGate().admitBytes(records)).to.equal(false);
+  });
+
+  it('decides at the last byte, wherever records and reads end', () => {
+    for (const certificate of [ordinary, explicit]) {
+      const message = buildMessage(certificate);
+      for (let cut = 0; cut < 20; cut++) {
+        const gate = new ChainGate();
+        const bytes = [
+          ...record(message.subarray(0, cut)),
+          ...hex('140303000101'),
+          ...record(message.subarray(cut)),
+        ];
+        const refusedAt = bytes.findIndex((byte) => !gate.admitBytes(Buffer.of(byte)));
+        expect(refusedAt).to.equal(certificate === ordinary ? -1 : bytes.length - 1);
+      }
+    }
+  });
+
+  it('admits padding in TLS 1.3, but no compression, early data or clear messages', () => {
+    const secret = Buffer.alloc(32, 1);
+    const admitsRecord = (bytes: Buffer) => {
+      const gate = new ChainGate();
+      gate.addSecret(Buffer.from(`CLIENT_HANDSHAKE_TRAFFIC_SECRET 0 ${secret.toString('hex')}\n`), {
+        getCipher: () => ({ standardName: cipherSuite, name: '', version: '' }),
+      });
+      return gate.admitBytes(bytes);
+    };
+    const rest = '\0\0\x04\0\0\0\0\x16\0\0';
+    const earlyData = sealFirstRecord(Buffer.alloc(32), `\x0b${rest}`);
+    expect(admitsRecord(sealFirstRecord(secret, `\x0b${rest}`))).to.equal(true);
+    expect(admitsRecord(sealFirstRecord(secret, `\x19${rest}`))).to.equal(false);
+    expect(admitsRecord(record(hex('0b00000400000000')))).to.equal(false);
+    expect(admitsRecord(earlyData)).to.equal(false);
+    expect(new ChainGate().admitBytes(earlyData)).to.equal(false);
+  });
+});
+
+describe('a client with a valid certificate', () => {
+  const { certificate: ca, issue } = makeAuthority();
+  const own = issue('client');
+  const suites = DEFAULT_CIPHERS.split(':').filter((name) => name.startsWith('TLS_'));
+  const variants: ConnectionOptions[] = [
+    { maxVersion: 'TLSv1.2' },
+    { ecdhCurve: 'ffdhe4096:X25519' },
+    ...suites.map((ciphers) => ({ ciphers })),
+  ];
+  for (const options of variants) {
+    it(`can resume, but not add an explicit curve, with ${Object.values(options)}`, async () => {
+      const acceptor = new TlsAcceptor({ ...own, authorities: ca, clients: 'Required' });
+      await using server = createServer({ pauseOnConnect: true }, (socket) =>
+        acceptor.accept(socket, {
+          onAccepted: (one) => one.once('data', () => one.end('hello')),
+          onPlain() {},
+          onFailure() {},
+        }),
+      );
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const { address: host, port } = server.address() as AddressInfo;
+      const sessions: Buffer[] = [];
+      const visit = (other: Buffer, session?: Buffer) =>
+        new Promise((resolve) => {
+          const cert = own.certificate + new X509Certificate(other).toString().repeat(4);
+          const socket = connect({ host, port, ca, cert, key: own.key, session, ...options });
+          socket.setMaxSendFragment(512);
+          socket.on('session', (one) => sessions.push(one)).write('hello');
+          socket.on('data', () => resolve(socket.isSessionReused() ? 'resumed' : 'new'));
+          socket.on('error', () => undefined).on('close', () => resolve('refused'));
+        });
+      expect(await visit(ordinary)).to.equal('new');
+      expect(await visit(ordinary, sessions.at(-1))).to.equal('resumed');
+      expect(await visit(explicit)).to.equal('refused');
+    });
+  }
+});
