@@ -61,6 +61,7 @@ describe('TLS of the Redis protocol', () => {
     await once(socket, 'secureConnect');
     const isRenewed = await new Promise<boolean>((resolve) => {
       socket.on('error', () => resolve(false)).resume();
+      socket.on('close', () => resolve(false));
       socket.renegotiate({}, (error) => resolve(!error));
     });
     socket.destroy();

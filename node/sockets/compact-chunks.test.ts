@@ -13,7 +13,8 @@ const ignore = (): void => {};
 const listener = { received: ignore, sent: ignore, ended: ignore, closed: ignore };
 const owners: Record<string, (socket: Socket) => void> = {
   'a stream socket': (socket) => new StreamSocket(socket, listener).pause(),
-  'a TLS socket': (socket) => guardTls(socket as never),
+  'a TLS socket': (socket) =>
+    guardTls(Object.assign(socket, { disableRenegotiation() {} }) as never),
   'a new connection': (socket) => {
     const certificates = { ...makeAuthority().issue('node'), authorities: undefined };
     const acceptor = new TlsAcceptor({ ...certificates, clients: 'None' });

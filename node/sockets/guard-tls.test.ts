@@ -22,6 +22,33 @@ describe('an accepted TLS connection', () => {
     expect(await staysOpen((secret) => updateKeys(secret, count))).to.equal(false);
   });
 
+  it('ends at the first record of a second handshake of TLS 1.2', async () => {
+    const acceptor = new TlsAcceptor({ ...certificates, clients: 'None' });
+    const { promise: accepted, resolve: onAccepted, reject } = Promise.withResolvers<Socket>();
+    await using server = createServer({ pauseOnConnect: true }, (socket) =>
+      acceptor.accept(socket, { onAccepted, onPlain: reject, onFailure: reject }),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const plain = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    const wire = new Duplex({
+      read: () => {},
+      write: (bytes, _, done) => plain.write(bytes, done),
+    });
+    plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
+    // This name makes the hello longer than one record.
+    const options = { servername: 'a'.repeat(250), rejectUnauthorized: false };
+    const client = connectTls({ socket: wire, maxVersion: 'TLSv1.2', ...options });
+    await once(client, 'secureConnect');
+    const socket = (await accepted).resume();
+    wire._write = (bytes: Buffer, _, done) =>
+      bytes.length === 0 ? done() : plain.end(bytes.subarray(0, 5 + bytes.readUInt16BE(3)));
+    client.setMaxSendFragment(512);
+    client.renegotiate({}, () => {});
+    const outcome = await once(socket, 'end').catch((error) => error.code);
+    for (const end of [socket, client, plain]) end.destroy();
+    expect(outcome).to.equal('ERR_TLS_RENEGOTIATION_DISABLED');
+  });
+
   it('continues after some changes of keys', async () => {
     expect(await staysOpen((secret) => updateKeys(secret, limits.tlsSecretsMax))).to.equal(true);
   });

@@ -6,8 +6,10 @@ import { limits } from './limits.ts';
 /** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
 export function guardTls(socket: TLSSocket): TLSSocket {
   // After an invalid record, Node.js only emits an error. It continues to read, and keeps all bytes.
-  // It reports repeated requests for a second handshake of TLS 1.2 in the same way.
   socket.on('error', () => socket.destroy());
+  // OpenSSL refuses a second handshake of TLS 1.2 only after it has collected a hello of up to 128 KiB.
+  // This causes an error at its first bytes.
+  socket.disableRenegotiation();
   compactInput(socket);
   let secrets = 0;
   let periodEndMs = 0;
