@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { mock } from 'node:test';
 import { connect } from 'node:tls';
 import { expect } from 'chai';
 import fc from 'fast-check';
@@ -112,6 +113,34 @@ describe('the hello of a TLS client', () => {
       checkHellos(bytes);
     });
     fc.assert(property, { numRuns: 5000 });
+  });
+});
+
+describe('a plain connection behind many costly hellos', () => {
+  it('is served before most of them', async () => {
+    const acceptor = new TlsAcceptor({ ...own, authorities: undefined, clients: 'None' });
+    const { promise, resolve: onPlain } = Promise.withResolvers<Socket>();
+    const sockets: Socket[] = [];
+    const countAnswers = () => sockets.filter((socket) => socket.bytesWritten > 0).length;
+    await using server = createServer({ pauseOnConnect: true }, (socket) => {
+      sockets.push(socket);
+      acceptor.accept(socket, { onAccepted() {}, onPlain, onFailure() {} });
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { address: host, port } = server.address() as AddressInfo;
+    const startMs = performance.now();
+    const clock = mock.method(performance, 'now', () => startMs + 15 * countAnswers());
+    const hellos = Array<Buffer>(40).fill(record(buildHello()));
+    for (const bytes of [...hellos, 'GET']) {
+      createConnection(port, host)
+        .on('error', () => undefined)
+        .resume()
+        .write(bytes);
+    }
+    const answers = await promise.then(countAnswers);
+    clock.mock.restore();
+    for (const socket of sockets) socket.destroy();
+    expect(answers).to.be.below(5);
   });
 });
 

@@ -22,6 +22,16 @@ describe('the pace of handshakes', () => {
     expect(order).to.deep.equal(['other', 'stranger']);
   });
 
+  it('lets addresses take turns', async () => {
+    const pace = new HandshakePace(() => 0);
+    const order: string[] = [];
+    for (const name of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) {
+      pace.addStep({ address: name.charAt(0) }, () => order.push(name));
+    }
+    await new Promise<void>((resolve) => pace.addStep({ address: 'a' }, resolve));
+    expect(order).to.deep.equal(['a1', 'b1', 'c1', 'a2', 'b2', 'a3']);
+  });
+
   it('forgets the step of a connection that closes before its turn', async () => {
     const pace = new HandshakePace(() => 0);
     const closed = { address: 'stranger' };

@@ -1,9 +1,8 @@
 import { limits } from './limits.ts';
-import { PacedTasks } from './paced-tasks.ts';
+import { handshakeTasks, type Sender } from './paced-tasks.ts';
 
 /** Runs the steps of TLS handshakes in slices. After a costly step, those of the same address pause. */
 export class HandshakePace {
-  readonly #tasks = new PacedTasks();
   readonly #processorMs: () => number;
   /** The waiting steps of each address that pauses, by connection. */
   readonly #paused = new Map<string, Map<Sender, () => void>>();
@@ -15,7 +14,7 @@ export class HandshakePace {
 
   /** A connection can have one waiting step. */
   addStep(sender: Sender, step: () => void): void {
-    this.#tasks.add(() => {
+    handshakeTasks.add(() => {
       const { address } = sender;
       const waiting = this.#paused.get(address);
       if (waiting !== undefined) {
@@ -31,7 +30,7 @@ export class HandshakePace {
 
   /** Called when a connection has closed. */
   dropStep(sender: Sender): void {
-    this.#tasks.dropTask(sender);
+    handshakeTasks.dropTask(sender);
     this.#paused.get(sender.address)?.delete(sender);
   }
 
@@ -43,9 +42,4 @@ export class HandshakePace {
       for (const [sender, step] of waiting) this.addStep(sender, step);
     }, forMs).unref();
   }
-}
-
-/** One connection. */
-export interface Sender {
-  readonly address: string;
 }

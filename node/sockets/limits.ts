@@ -27,6 +27,11 @@ export const limits = {
    */
   handshakeSliceMs: 2,
   /**
+   * While new connections arrive, the next slice waits for this multiple of the last one, at most.
+   * Larger: a flood of connections slows handshakes more. Smaller: a flood of handshakes delays probes more.
+   */
+  acceptTimeFactor: 3,
+  /**
    * All bytes of a client's handshake, if it can contain certificates. Four of them with RSA keys of 4,096 bits
    * need half of this. Larger: a stranger's chain stalls the thread for longer.
    */

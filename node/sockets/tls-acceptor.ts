@@ -10,6 +10,7 @@ import { compactInput, copyChunks } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
 import { HandshakePace } from './handshake-pace.ts';
 import { limits } from './limits.ts';
+import { handshakeTasks } from './paced-tasks.ts';
 import { RelayedSocket } from './relayed-socket.ts';
 
 /** Certificates in the format PEM, and what clients need. */
@@ -75,6 +76,7 @@ export class TlsAcceptor {
 
   /** Takes over a socket that is paused and has not read (`pauseOnConnect`). */
   accept(socket: Socket, listener: TlsListener): void {
+    handshakeTasks.yieldToAccepts();
     const name = nameOf(socket);
     // Sockets that the client has reset have no remote address, so their names are equal.
     if (this.#pending.has(name)) {
