@@ -96,6 +96,21 @@ describe('the hello of a TLS client', () => {
     });
   }
 
+  it('counts as costly without a fast group', () => {
+    const stateOf = (...keys: number[]) => checkHellos(record(buildHello({ keys })));
+    expect(stateOf(keyGroups.secp521r1)).to.equal('costly');
+    expect(stateOf(keyGroups.secp521r1, keyGroups.secp256r1)).to.equal('final');
+  });
+
+  it('gets a fast group in TLS 1.2 if it offers one', async () => {
+    await using served = await serveTls();
+    const options = { ecdhCurve: 'P-521:P-256', maxVersion: 'TLSv1.2' } as const;
+    const socket = connect(served.port, served.host, { ...options, ca: authority.certificate });
+    await once(socket, 'secureConnect');
+    expect(socket.getEphemeralKeyInfo()).to.include({ size: 256 });
+    socket.destroy();
+  });
+
   it('can arrive in parts, and have a long ticket', () => {
     const hello = buildHello({ more: entry(35, '00'.repeat(5000)) });
     const bytes = Buffer.concat(hello.match(/.{1,1024}/g)?.map(record) ?? []);

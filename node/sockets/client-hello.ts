@@ -8,6 +8,7 @@ import { limits } from './limits.ts';
 export const handshakeRecord = 0x16;
 export const encryptedRecord = 0x17;
 export const clientHello = 1;
+const supportedGroups = 10;
 const keyShare = 51;
 /** OpenSSL makes no objects of these extensions: server name, padding, ticket, pre-shared key, encrypted hello. */
 const opaqueExtensions: ReadonlySet<number> = new Set([0, 21, 35, 41, 0xfe0d, keyShare]);
@@ -24,8 +25,11 @@ export const keyGroups = {
   ffdhe3072: 257,
 };
 
-/** `retried`: the hello has no key of `keyGroups`, so the server asks for a second one. */
-export type HelloState = 'incomplete' | 'refused' | 'retried' | 'final';
+/**
+ * `retried`: the hello has no key of `keyGroups`, so the server asks for a second one.
+ * `costly`: it is final, but offers no fast group. In TLS 1.2, the client's next message can then take 10 ms.
+ */
+export type HelloState = 'incomplete' | 'refused' | 'retried' | 'costly' | 'final';
 
 /** Returns the state of the last hello in the first bytes of a connection. They can end anywhere. */
 export function checkHellos(bytes: Buffer): HelloState {
@@ -75,6 +79,7 @@ function checkHello(body: Buffer): HelloState {
   for (const { type, data } of readEntries(body.subarray(at))) {
     if (opaqueExtensions.has(type)) listBytes -= data.length;
     if (type === keyShare && !hasKnownKey(data)) state = 'retried';
+    if (type === supportedGroups && state === 'final' && !hasFastGroup(data)) state = 'costly';
   }
   return listBytes > limits.helloListBytesMax ? 'refused' : state;
 }
@@ -84,6 +89,14 @@ const groupNumbers: ReadonlySet<number> = new Set(Object.values(keyGroups));
 function hasKnownKey(list: Buffer): boolean {
   const keys = readEntries(list).take(limits.helloKeysMax);
   return keys.some(({ type }) => groupNumbers.has(type));
+}
+
+function hasFastGroup(list: Buffer): boolean {
+  for (let at = 2; at + 2 <= list.length; at += 2) {
+    const group = list.readUInt16BE(at);
+    if (group === keyGroups.X25519 || group === keyGroups.secp256r1) return true;
+  }
+  return false;
 }
 
 interface Entry {

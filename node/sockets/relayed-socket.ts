@@ -75,7 +75,7 @@ export class RelayedSocket extends Duplex {
       this.destroy();
       return;
     }
-    this.#hellos = state === 'final' ? undefined : hellos;
+    this.#hellos = state === 'final' || state === 'costly' ? undefined : hellos;
     this.push(bytes);
     if (this.#isSecure) return;
     // OpenSSL can accept a hello that counts as `retried`. Then certificates follow it.

@@ -126,10 +126,10 @@ export class TlsAcceptor {
   #awaitHello(pending: Pending, first: Buffer): void {
     const { socket } = pending;
     let bytes: Buffer = Buffer.alloc(0);
-    const beginHandshake = (isFinal: boolean): void => {
+    const beginHandshake = (isOrdinary: boolean): void => {
       if (!socket.readable) return;
       socket.off('readable', readMore).setTimeout(limits.handshakeMs).unshift(bytes);
-      const needsRelay = this.#certificates.clients !== 'None' || !isFinal;
+      const needsRelay = this.#certificates.clients !== 'None' || !isOrdinary;
       this.#server.emit('connection', needsRelay ? this.#relaySocket(pending) : socket);
     };
     const addChunk = (chunk: Buffer | null): void => {
