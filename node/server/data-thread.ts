@@ -155,6 +155,8 @@ class DataThread {
       ...{ engine, batches, clock, policy: start.settings.whenFull },
       followerFreeBytes: (shard) => this.#host?.followerFreeBytes(shard),
     });
+    // The first keys can be loaded before its timer fires.
+    this.#sweeper.sweep();
     if (start.link !== undefined) {
       const home = new HomeEnd(start.links, (shard) => this.#onGathered(shard));
       const host = this.#startHost(start.link, {

@@ -10,8 +10,8 @@ import { processLimits } from './limits.ts';
 
 export class Sweeper {
   readonly #engine: Engine;
-  readonly #batches: Batches;
-  readonly #clock: Clock;
+  readonly #batches: Pick<Batches, 'hold'>;
+  readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #thread: number;
   readonly #threads: number;
   #timer: NodeJS.Timeout | undefined;
@@ -20,8 +20,8 @@ export class Sweeper {
 
   constructor(options: {
     readonly engine: Engine;
-    readonly batches: Batches;
-    readonly clock: Clock;
+    readonly batches: Pick<Batches, 'hold'>;
+    readonly clock: Pick<Clock, 'nowMs'>;
     readonly thread: number;
     readonly threads: number;
   }) {
@@ -36,12 +36,12 @@ export class Sweeper {
     }, processLimits.sweepMs).unref();
   }
 
-  /** Runs one slice. Returns the number of keys that have expired. */
+  /**
+   * Runs one slice. Returns the number of keys that have expired. It also runs if the thread leads no shard,
+   * because copied and loaded keys get this time as their last use.
+   */
   sweep(): number {
     const home = ledShards(this.#engine).filter((shard) => shard % this.#threads === this.#thread);
-    if (home.length === 0) {
-      return 0;
-    }
     const { sweepRecordsMax } = processLimits;
     const expired = this.#engine.sweep(home, sweepRecordsMax, this.#clock.nowMs());
     this.#batches.hold(undefined);

@@ -408,7 +408,7 @@ export { setEventMode };
 /** Removes expired records that readers reported to this thread. */
 export function sweepRing(id: u32, recordsMax: u32, nowMs: f64): u32 {
   const thread = threadAt(id);
-  thread.nowMs = <i64>nowMs;
+  setTime(thread, nowMs, thread.monotonicMs);
   thread.command = CHANGE_SWEEP;
   return sweepReports(thread, recordsMax);
 }
