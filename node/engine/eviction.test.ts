@@ -121,6 +121,21 @@ describe('eviction', function () {
   });
 
   for (const policy of ['EvictLRU', 'EvictLFU', 'EvictTTL'] as const) {
+    it(`finds an unused key among its own pages, with ${policy}`, () => {
+      const cache = new EvictingEngine(policy);
+      const lists = ['a', 'b', 'c'];
+      for (const list of lists) {
+        for (let count = 0; count < 2500; count++) cache.run('RPUSH', list, 'v'.repeat(2000));
+        cache.run('EXPIRE', list, '10000');
+      }
+      cache.nowMs += 5_000_000;
+      for (let key = 0; cache.harness.engine.evictedKeys() < 400; key++) {
+        cache.run('SET', `k${key}`, 'v'.repeat(10_000), 'EX', '90000');
+        if (key % 10 === 0) cache.evict();
+      }
+      expect(lists.filter((list) => cache.has(list))).to.deep.equal([]);
+    });
+
     it(`takes the more keys for a follower the less memory it has, with ${policy}`, () => {
       const cache = new EvictingEngine(policy);
       const { engine } = cache.harness;

@@ -2,11 +2,12 @@
  * Chooses the keys that are evicted: the worst ones of a random sample of all keys that this node leads.
  *
  * A sample consists of whole groups of the index. Their number in a cell is proportional to its keys, so
- * every key has the same chance, in whatever shard it is.
+ * every key has the same chance, in whatever shard it is. The pages of large collections share these groups and
+ * hide the keys among them. So their cells get further groups, at most as many again.
  */
 import { CELL_COUNT, POLICY_EVICTTTL } from '../generated/constants';
 import { lineScratch, Thread } from '../arena-layout';
-import { Cell, cellAt, idOfCell, shardOfCell, sideOf } from '../twin/cell';
+import { Cell, cellAt, countersOf, idOfCell, shardOfCell, sideOf } from '../twin/cell';
 import { hashOfRecord, nextTable, recordAt, Table } from '../twin/hash-table';
 import { expires, expiryOf, isExpired } from '../twin/record';
 import { isInternalRecord } from '../twin/record-type';
@@ -63,11 +64,19 @@ function mixed(seed: u64): u64 {
 }
 
 /**
- * The weight of a cell in the sample: its keys, multiplied by the memory that is missing for them. So shards with a
- * full follower lose more keys.
+ * The weight of a cell in the sample: its keys or its pages, multiplied by the memory that is missing for them.
+ * So shards with a full follower lose more keys.
  */
-function weightOf(cell: Cell): f64 {
-  return <f64>evictableKeys(cell) * <f64>missingFor(shardOfCell(cell));
+function weightOf(cell: Cell, isOfPages: bool): f64 {
+  const keys = evictableKeys(cell);
+  const records = isOfPages && keys != 0 ? countersOf(cell).pages : keys;
+  return records == 0 ? 0 : <f64>records * <f64>missingFor(shardOfCell(cell));
+}
+
+function sumWeights(isOfPages: bool): f64 {
+  let weight: f64 = 0;
+  for (let id: u32 = 0; id < CELL_COUNT; id++) weight += weightOf(cellAt(id), isOfPages);
+  return weight;
 }
 
 /**
@@ -78,28 +87,33 @@ export function findCandidates(thread: Thread, random: u64): u32 {
   const sample = sampleOf(thread);
   sample.candidates = 0;
   sample.keys = 0;
-  let weight: f64 = 0;
-  for (let id: u32 = 0; id < CELL_COUNT; id++) weight += weightOf(cellAt(id));
-  const step = weight / <f64>GROUPS;
-  if (step == 0) return 0;
+  const ofKeys = sumWeights(false);
+  if (ofKeys == 0) return 0;
+  visitCells(thread, random, false, ofKeys, ofKeys / <f64>GROUPS);
+  const ofPages = sumWeights(true);
+  if (ofPages != 0) visitCells(thread, ~random, true, ofPages, max(ofKeys, ofPages) / <f64>GROUPS);
+  return min(sample.candidates, max<u32>(sample.keys / KEYS_FOR_EACH, 1));
+}
+
+/** Visits one group for each `step` of the `weight` of all cells. */
+function visitCells(thread: Thread, random: u64, isOfPages: bool, weight: f64, step: f64): void {
   let seed = random;
   let next = (step * <f64>(mixed(seed) >> 32)) / 4294967296.0;
   let passed: f64 = 0;
   for (let id: u32 = 0; id < CELL_COUNT; id++) {
     const cell = cellAt(id);
     // Other threads change the weights in the meantime, but the number of groups is limited.
-    passed = min(passed + weightOf(cell), weight);
+    passed = min(passed + weightOf(cell, isOfPages), weight);
     while (next < passed) {
       seed += 0x9e3779b97f4a7c15;
-      visitGroup(thread, cell, mixed(seed));
+      visitGroup(thread, cell, mixed(seed), isOfPages ? 0 : MORE_GROUPS);
       next += step;
     }
   }
-  return min(sample.candidates, max<u32>(sample.keys / KEYS_FOR_EACH, 1));
 }
 
 /** Compares the keys of a random group. `place` selects the table and the group. */
-function visitGroup(thread: Thread, cell: Cell, place: u64): void {
+function visitGroup(thread: Thread, cell: Cell, place: u64, moreGroups: u32): void {
   const side = sideOf(cell, visibleSide(shardOfCell(cell)));
   let table = tableOf(side, place);
   // A chain has several tables at the same place.
@@ -108,7 +122,7 @@ function visitGroup(thread: Thread, cell: Cell, place: u64): void {
   let group = <u32>(((place & 0xffffffff) * <u64>groups) >> 32);
   const sample = sampleOf(thread);
   const before = sample.keys;
-  for (let visits = min(groups, MORE_GROUPS + 1); visits > 0 && sample.keys == before; visits--) {
+  for (let visits = min(groups, moreGroups + 1); visits > 0 && sample.keys == before; visits--) {
     compareGroup(thread, cell, table, group << 4);
     if (++group == groups) group = 0;
   }
