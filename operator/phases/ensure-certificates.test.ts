@@ -97,6 +97,14 @@ describe('the managed certificates of a cluster', () => {
     expect(world.eventReasons()).to.include('AuthorityReplaced');
   });
 
+  it('report a new authority also if all Secrets were deleted', async () => {
+    expect(world.eventReasons()).not.to.include('AuthorityReplaced');
+    remove('demo-ca');
+    remove('demo-server-tls');
+    await world.settle();
+    expect(world.eventReasons()).to.include('AuthorityReplaced');
+  });
+
   it('include the address of a load balancer, and more hosts', async () => {
     const { service } = defaultSpec;
     world.editSpec({ service: { ...service, type: 'LoadBalancer' } });

@@ -45,7 +45,8 @@ export async function ensureCertificates(context: Context, view: View): Promise<
   const published = buildAuthorityConfigMap(cluster, certificates.trusted);
   const configMap = await view.get(resourceTypes.ConfigMap, keyOf(published));
   await applyObject(context, resourceTypes.ConfigMap, published, configMap);
-  await reportChanges(context, known, certificates);
+  const isFirstIssue = known.server === undefined && configMap === undefined;
+  if (!isFirstIssue) await reportChanges(context, known, certificates);
 }
 
 /** Returns undefined if one of them is unreadable or foreign. The operator may not watch Secrets. */
@@ -101,9 +102,8 @@ async function reportChanges(
   { authority, server }: ManagedCertificates,
 ): Promise<void> {
   const { authoritySecret, authorityConfigMap } = objectNames(cluster.metadata.name);
-  if (known.server === undefined) return;
   const expires = parseCertificate(server)?.validToDate.toISOString() ?? '';
-  if (known.server.certificate !== server.certificate) {
+  if (known.server !== undefined && known.server.certificate !== server.certificate) {
     await tools.events.record(cluster, {
       reason: 'CertificateRenewed',
       type: 'Normal',

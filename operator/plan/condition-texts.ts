@@ -157,9 +157,11 @@ export function copyChangesText({
 export function unavailableText(context: Context, { led, tooFewInSync }: ShardSummary): string {
   if (led.size < context.observed.shardCount) return unledText(context, led);
   const { minInSyncReplicas } = context.resolved;
+  const cause =
+    unreadyText(context) || '; if this lasts, check the network between the pods, and their logs';
   return (
     `Shards ${rangesText(tooFewInSync)} refuse writes, because fewer than ${minInSyncReplicas} copies ` +
-    `are in sync${unreadyText(context)}`
+    `are in sync${cause}`
   );
 }
 
