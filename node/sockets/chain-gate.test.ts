@@ -10,7 +10,7 @@ import { limits } from './limits.ts';
 import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
-const hex = (text: string) => Buffer.from(text, 'hex');
+const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 const list = (...members: Buffer[]) => der(0x30, ...members);
 const integer = (bytes: number) => der(2, Buffer.alloc(bytes, 1));
 const vector = (bytes: Buffer, width: number) =>
@@ -26,12 +26,17 @@ const rsaKey = ({ modulus = 1025, exponent = 3 }) =>
     der(3, hex('00'), list(integer(modulus), integer(exponent))),
   );
 
-function buildCertificate({ key = curveKey('P-256'), issuer = list(), points = 1 } = {}): Buffer {
+function buildCertificate({
+  key = curveKey('P-256'),
+  issuer = list(),
+  points = 1,
+  more = hex(''),
+} = {}): Buffer {
   const algorithm = hex('300506032b6570');
   const time = der(23, Buffer.from('200101000000Z'));
   const extension = list(hex('0603551d1f'), der(4, list(hex('3004a002a100'.repeat(points)))));
   const fields = [hex('a003020102'), integer(1), algorithm, issuer, list(time, time), list(), key];
-  return list(list(...fields, der(0xa3, list(extension))), algorithm, hex('030100'));
+  return list(list(...fields, der(0xa3, list(extension, more))), algorithm, hex('030100'));
 }
 
 /** Returns the message Certificate of TLS 1.2. */
@@ -77,6 +82,17 @@ describe('the gate for chains of certificates', () => {
     expect([admitsChain(...chain), admitsChain(...chain, ordinary)]).to.deep.equal([true, false]);
     const records = hex('1603030000'.repeat(limits.chainRecordsMax + 1));
     expect(new ChainGate().admitBytes(records)).to.equal(false);
+  });
+
+  it('bounds the comparisons of names with name constraints in the whole chain', () => {
+    const buildWith = (id: string, bytes: number) =>
+      buildCertificate({ more: list(der(6, hex(id)), der(4, Buffer.alloc(bytes))) });
+    const names = buildWith('551d11', 1024);
+    const constraints = buildWith('551d1e', 2048);
+    expect(admitsChain(names, constraints)).to.equal(true);
+    expect(admitsChain(names, names, names)).to.equal(true);
+    expect(admitsChain(names, names, constraints)).to.equal(false);
+    expect(admitsChain(names, constraints, constraints)).to.equal(false);
   });
 
   it('decides at the last byte, wherever records and reads end', () => {

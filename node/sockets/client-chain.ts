@@ -13,6 +13,8 @@ const tags = {
   version: 0xa0,
   extensions: 0xa3,
 };
+const alternativeNames = '551d11';
+const nameConstraints = '551d1e';
 const distributionPoints = '551d1f';
 /** RSA and RSA-PSS. */
 const rsaAlgorithms: ReadonlySet<string> = new Set(['2a864886f70d010101', '2a864886f70d01010a']);
@@ -38,13 +40,15 @@ export function checkChain(body: Buffer, isTls13: boolean): void {
   // TLS 1.3 adds a context, and extensions after each certificate. Both are empty, because the server requests none.
   let at = isTls13 ? 4 : 3;
   ensure(body.readUIntBE(0, at) === body.length - at);
+  const extensions: Element[] = [];
   for (let count = 1; at < body.length; count++) {
     const end = at + 3 + body.readUIntBE(at, 3);
     ensure(count <= limits.chainCertificatesMax && end <= body.length);
     ensure(!isTls13 || body.readUInt16BE(end) === 0);
-    checkCertificate(body.subarray(at + 3, end));
+    extensions.push(...checkCertificate(body.subarray(at + 3, end)));
     at = isTls13 ? end + 2 : end;
   }
+  checkExtensions(extensions);
 }
 
 /** Refuses the handshake with an exception, as a read beyond the end of a buffer does. */
@@ -52,7 +56,8 @@ export function ensure(condition: boolean): asserts condition {
   if (!condition) throw new RangeError('The TLS handshake is invalid or too costly');
 }
 
-function checkCertificate(bytes: Buffer): void {
+/** Returns the extensions, which are not checked yet. */
+function checkCertificate(bytes: Buffer): Element[] {
   const fields = membersOf(readList(bytes)[0]);
   if (fields[0]?.tag === tags.version) fields.shift();
   const [_serial, _signature, issuer, _validity, subject, key, ...optional] = fields;
@@ -60,9 +65,7 @@ function checkCertificate(bytes: Buffer): void {
     ensure(contentOf(name, tags.list).length <= limits.certificateNameBytesMax);
   }
   checkKey(membersOf(key));
-  for (const { tag, content } of optional) {
-    if (tag === tags.extensions) readList(content).map(membersOf).forEach(checkExtension);
-  }
+  return optional.flatMap(({ tag, content }) => (tag === tags.extensions ? readList(content) : []));
 }
 
 function checkKey([algorithm, key]: Element[]): void {
@@ -73,9 +76,17 @@ function checkKey([algorithm, key]: Element[]): void {
   ensure(contentOf(exponent, tags.integer).length <= limits.rsaExponentBytesMax);
 }
 
-function checkExtension(fields: Element[]): void {
-  if (contentOf(fields[0], tags.object).toString('hex') !== distributionPoints) return;
-  ensure(readList(contentOf(fields.at(-1), tags.octets)).length <= limits.distributionPointsMax);
+function checkExtensions(extensions: Element[]): void {
+  let nameBytes = 0;
+  let constraintBytes = 0;
+  for (const fields of extensions.map(membersOf)) {
+    const id = contentOf(fields[0], tags.object).toString('hex');
+    const value = contentOf(fields.at(-1), tags.octets);
+    if (id === distributionPoints) ensure(readList(value).length <= limits.distributionPointsMax);
+    if (id === alternativeNames) nameBytes += value.length;
+    if (id === nameConstraints) constraintBytes += value.length;
+  }
+  ensure(nameBytes * constraintBytes <= limits.constrainedBytePairsMax);
 }
 
 interface Element {

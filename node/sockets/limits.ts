@@ -47,6 +47,11 @@ export const limits = {
   certificateNameBytesMax: 1024,
   /** Its sources of revocation lists. Ordinary ones have up to three. OpenSSL can copy the issuer for each. */
   distributionPointsMax: 8,
+  /**
+   * The bytes of a chain's alternative names, times those of its name constraints. OpenSSL compares each name
+   * with each constraint, and parses a URI again each time. That takes up to 40 ms at this bound.
+   */
+  constrainedBytePairsMax: 512 * 4096,
   /** A ClientHello. Ordinary ones have up to 2 KiB, and a session ticket can add the client's certificate. */
   helloBytesMax: 12 * 1024,
   /** Its lists, such as ciphers and issuers. Ordinary ones have 400 bytes. Each byte can need 50 in OpenSSL. */
