@@ -1,6 +1,14 @@
 /** The functions of the engine that evict keys when memory is short. */
 import type { EvictionPolicy } from '@r-db/proto/eviction-policies.ts';
 
+/** The memory that a parked command waits for. */
+export interface AwaitedRoom {
+  /** What the command had allocated before it failed. */
+  readonly undoneBytes: number;
+  /** Has the effect of another failed attempt, without its work. Returns false if the command should run instead. */
+  parkAgain(): boolean;
+}
+
 export interface EvictionFunctions {
   /** Sets what happens to writes without memory. `spareBytes`: the memory that `evict` keeps free. */
   setEvictionPolicy(policy: EvictionPolicy, spareBytes: number): void;
@@ -30,6 +38,8 @@ export interface EvictionFunctions {
    * Returns false if no keys can be evicted.
    */
   parkForEviction(shard: number): boolean;
+  /** Call it directly after `execute` has parked a command with `ParkReason.Memory`. */
+  awaitedRoom(shard: number): AwaitedRoom;
   /** Free objects in slabs. They count as free memory if keys are evicted. Otherwise 0. */
   reusableBytes(): number;
 }

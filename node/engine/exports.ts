@@ -147,6 +147,10 @@ export interface EngineExports {
   evictedKeys(): number;
   evictsKeys(): number;
   awaitsEviction(): number;
+  parkedUnits(thread: number): number;
+  unitsForRetry(undoneUnits: number): number;
+  freeUnits(): number;
+  requestRoomForUndone(units: number): void;
   reusableBytes(): number;
   settleShard(thread: number, shard: number): void;
   keysOf(shard: number): number;

@@ -11,6 +11,7 @@ import { Copies } from './copies.ts';
 import { EncodedBatches, type EncodedRun } from './encoded-batches.ts';
 import { EngineError } from './engine-error.ts';
 import { type EventMode, eventModes } from './event-codes.ts';
+import type { AwaitedRoom } from './eviction-functions.ts';
 import { type EngineExports, instantiate } from './exports.ts';
 import { KeptEvents } from './kept-events.ts';
 import { KeptMessages } from './kept-messages.ts';
@@ -368,6 +369,10 @@ export class WasmEngine implements Engine {
 
   parkForEviction(shard: number): boolean {
     return this.#waits.parkForEviction(shard);
+  }
+
+  awaitedRoom(shard: number): AwaitedRoom {
+    return this.#waits.awaitedRoom({ shard, units: this.#exports.parkedUnits(this.#thread) });
   }
 
   evictsKeys(): boolean {

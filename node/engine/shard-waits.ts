@@ -1,4 +1,5 @@
 /** Waits until a shard can serve commands that parked. */
+import type { AwaitedRoom } from './eviction-functions.ts';
 import type { EngineExports } from './exports.ts';
 import { controlBlock } from './serving.ts';
 
@@ -7,6 +8,9 @@ import { controlBlock } from './serving.ts';
  * microseconds.
  */
 const drainWaitMs = 1;
+
+/** `UNIT_BYTES` of the allocator. */
+const unitBytes = 4096;
 
 /** What a parked caller waits for. */
 interface Parked {
@@ -38,6 +42,22 @@ export class ShardWaits {
     const waits = this.#exports.awaitsEviction() !== 0;
     if (waits) this.park(shard, { seen, draining: false });
     return waits;
+  }
+
+  /** `Engine.awaitedRoom` */
+  awaitedRoom({ shard, units }: { readonly shard: number; readonly units: number }): AwaitedRoom {
+    const exports = this.#exports;
+    const wantedUnits = exports.unitsForRetry(units);
+    const parkAgain = (): boolean => {
+      const seen = exports.listen(shard);
+      if (exports.freeUnits() >= wantedUnits || exports.awaitsEviction() === 0) return false;
+      // Eviction forgets a request before it has also freed the spare memory.
+      exports.requestRoomForUndone(units);
+      // Another command can have parked before, and must not miss its wake-up.
+      if (!this.#parked.has(shard)) this.park(shard, { seen, draining: false });
+      return true;
+    };
+    return { undoneBytes: units * unitBytes, parkAgain };
   }
 
   /** `Engine.waitForShard` */

@@ -67,6 +67,8 @@ export class ParkedCommand implements Parked {
       statistics.add('overloads', 1);
       // Not in this call: the connection has not stored the command yet.
       setImmediate(() => this.#owner.refuseParked('BUSY too many commands wait for their shard'));
+    } else if (reason === ParkReason.Memory) {
+      parking.awaitRoom(this, shard);
     }
   }
 

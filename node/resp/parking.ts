@@ -46,6 +46,8 @@ export class Parking {
    */
   readonly #notified: Parked[][] = [];
   #changed: number[] = [];
+  /** For large commands that wait for memory: whether they skip a wake-up. */
+  readonly #staysParked = new WeakMap<Parked, () => boolean>();
   readonly #requestWake: () => void;
   #timer: NodeJS.Timeout | undefined;
   #timerDueMs = Number.POSITIVE_INFINITY;
@@ -67,11 +69,27 @@ export class Parking {
     if (this.#count >= serverLimits.parkedMax) {
       return false;
     }
+    this.#staysParked.delete(who);
     this.#changeCount(1);
     this.#context.statistics.add('parkedTotal', 1);
     if (isNotified) this.#addNotified(who, shard);
     else this.#addWatched(who, shard);
     return true;
+  }
+
+  /**
+   * Call it after `park`, if the last engine call found no memory. Each write and each eviction changes the
+   * shard. A large command sleeps through these changes until it has a chance.
+   */
+  awaitRoom(who: Parked, shard: number): void {
+    const { engine, clock } = this.#context;
+    const room = engine.awaitedRoom(shard);
+    if (room.undoneBytes < serverLimits.costlyRetryBytes) return;
+    const retryMs = clock.monotonicMs() + serverLimits.costlyRetryMs;
+    this.#staysParked.set(who, () => {
+      if (clock.monotonicMs() >= Math.min(retryMs, who.parkedUntilMs)) return false;
+      return engine.serving(shard).role === 'leader' && room.parkAgain();
+    });
   }
 
   #addNotified(who: Parked, shard: number): void {
@@ -163,8 +181,8 @@ export class Parking {
       await engine.waitForShard(shard, Math.max(1, Math.ceil(untilMs - clock.monotonicMs())));
       // A shard that changes all the time must not starve the sockets.
       await new Promise(setImmediate);
-      const woken = [...waiting];
-      waiting.clear();
+      const woken = [...waiting].filter((who) => this.#staysParked.get(who)?.() !== true);
+      for (const who of woken) waiting.delete(who);
       this.#wakeAll(woken);
     }
     this.#watched.delete(shard);

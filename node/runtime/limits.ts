@@ -51,6 +51,13 @@ export const serverLimits = {
   heldExactGrowthsMax: 8,
   /** How long a command waits for room before it is refused. Longer: clients time out first. */
   roomPatienceMs: 10_000,
+  /** A command that had allocated this much before it parked is too expensive to run at each change of its shard. */
+  costlyRetryBytes: 1024 * 1024,
+  /**
+   * After this time, such a command runs again even without more free memory, because it may need less by now.
+   * Shorter: a command that never fits keeps its thread busy.
+   */
+  costlyRetryMs: 1000,
   /**
    * If room is short, a client is disconnected after it has sent nothing of its command for this
    * time. Shorter: busy machines look silent.

@@ -293,6 +293,8 @@ export class Thread {
   lacksBuffer: u32;
   /** The most `takenBytes` at a refused allocation of the current command (memory/allocator.ts). */
   takenAtRefusal: i64;
+  /** The `undoneUnits` of the last command that parked for memory. */
+  parkedUnits: u32;
 }
 
 /** The structure `Thread` ends before this address. */

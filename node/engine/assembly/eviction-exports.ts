@@ -8,9 +8,12 @@ export {
   awaitsEviction,
   bytesToEvict,
   evictsKeys,
+  freeUnits,
+  requestRoomForUndone,
   reusableBytes,
   setEvictionPolicy,
   setFollowerMissing,
+  unitsForRetry,
 } from './eviction/memory-need';
 export { setEarlyEviction } from './eviction/early-eviction';
 
@@ -20,6 +23,9 @@ export function evict(id: u32, bytes: f64, random: u64, nowMs: f64, monotonicMs:
   setTime(thread, nowMs, monotonicMs);
   thread.command = CHANGE_SWEEP;
   return evictRecords(thread, bytes, random);
+}
+export function parkedUnits(id: u32): u32 {
+  return threadAt(id).parkedUnits;
 }
 export function evictedKeys(): f64 {
   let evicted: f64 = 0;

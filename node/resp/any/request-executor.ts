@@ -288,7 +288,10 @@ class Execution implements Parked, Holder {
       case Stop.LongValue:
         return true;
       case Stop.Park:
-        return reason === ParkReason.Empty ? this.#replyEmpty() : this.#park(shard, reason);
+        if (reason === ParkReason.Empty) return this.#replyEmpty();
+        if (this.#park(shard, reason)) return true;
+        if (reason === ParkReason.Memory) context.parking.awaitRoom(this, shard);
+        return false;
       case Stop.Call: {
         const isDone = this.#call();
         handles.freeCommands();

@@ -50,7 +50,20 @@ export function awaitsEviction(): bool {
  */
 export function requestRoomForUndone(units: u32): void {
   const eviction = evictionState();
-  eviction.refusedUnits = max(eviction.refusedUnits, min(units, header().budgetUnits / 6));
+  eviction.refusedUnits = max(eviction.refusedUnits, limitUndone(units));
+}
+
+function limitUndone(units: u32): u32 {
+  return min(units, header().budgetUnits / 6);
+}
+
+/**
+ * The free units with which a command that has just undone `units` has a new chance. Its request must be met,
+ * and clearly more must be free than now. Waiting for the spare units, too, would evict keys without need.
+ */
+export function unitsForRetry(units: u32): i32 {
+  const requested = <i32>limitUndone(units);
+  return max(requested * 2, freeUnits() + (requested >> 3));
 }
 
 /** Whether this node leads a shard, so that it can evict its keys. */
@@ -61,7 +74,7 @@ export function isEvictable(shard: Shard): bool {
 }
 
 /** Free units of the budget. It is negative if a part of the reserve is in use. */
-function freeUnits(): i32 {
+export function freeUnits(): i32 {
   return <i32>header().budgetUnits - <i32>header().usedUnits;
 }
 

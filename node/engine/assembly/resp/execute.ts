@@ -230,7 +230,10 @@ function executeCommands(thread: Thread): i32 {
     forgetRefusals(thread);
     const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? dispatchManyArguments(thread) : dispatchCommand(thread);
     if (stop != PROCEED && stop != REPLIED) {
-      if (stop == STOP_PARK && thread.reason == PARK_MEMORY) requestRoomForUndone(undoneUnits(thread));
+      if (stop == STOP_PARK && thread.reason == PARK_MEMORY) {
+        thread.parkedUnits = undoneUnits(thread);
+        requestRoomForUndone(thread.parkedUnits);
+      }
       if (stop == STOP_CALL || stop == STOP_LONG_VALUE || stop == STOP_AFTER_PUBLISHING) {
         // JavaScript counts the commands that it runs.
         if (stop == STOP_CALL) thread.commands++;
