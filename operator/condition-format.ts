@@ -68,6 +68,13 @@ export function namesText(names: readonly (string | number)[]): string {
   return more > 0 ? `${shown} and ${more} more` : shown;
 }
 
+/** Lists the first texts, each on its own line, because a text can end with a command. */
+export function linesText(texts: readonly string[]): string {
+  const shown = texts.slice(0, limits.namesInMessageMax).join('\n');
+  const more = texts.length - limits.namesInMessageMax;
+  return more > 0 ? `${shown}\nand ${more} more` : shown;
+}
+
 /**
  * Formats shards as ranges: `0-20,22`. The annotation rdb.dev/accept-data-loss accepts the same
  * format.

@@ -251,7 +251,7 @@ describe('administrators', function administrators() {
     await cut(host, 'all');
     try {
       const message = await waitForReason('lost', 'Degraded', 'HostsLost', 2 * againMs);
-      const [, command = ''] = /kubectl (taint .*)$/.exec(message) ?? [];
+      const [, command = ''] = /kubectl (taint .*)$/m.exec(message) ?? [];
       expect(command).to.contain(`${host} ${outOfService}=`);
       await kubectl(...command.split(' '));
       await waitUntil('the pod is on another host', againMs, async () => {

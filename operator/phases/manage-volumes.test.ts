@@ -254,7 +254,7 @@ describe('the volumes of a cluster', () => {
     world.offsetMs += limits.podStartMs;
     await world.reconcile();
     expect(world.condition('Degraded')?.message).to.equal(
-      `demo-0: PersistentVolumeClaim data-demo-0 is pending: ${note}, ` +
+      `demo-0: PersistentVolumeClaim data-demo-0 is pending: ${note}\n` +
         'demo-1: PersistentVolumeClaim data-demo-1 has no StorageClass, and Kubernetes has no default: ' +
         'set persistence.volumeClaim.storageClassName',
     );
@@ -286,6 +286,20 @@ describe('the volumes of a cluster', () => {
     await world.reconcile();
     const message = world.condition('Degraded')?.message;
     expect(message).to.contain('Keep the volume').and.not.to.contain('delete');
+  });
+
+  it('have one line for each command, so that a person can copy it', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    for (const pod of ['demo-1', 'demo-2']) {
+      leavePending(pod, "1 node(s) didn't match PersistentVolume's node affinity");
+    }
+    world.offsetMs += limits.podStartMs;
+    await world.reconcile();
+    expect(world.condition('Degraded')?.message.match(/delete pod .*/g)).to.deep.equal([
+      'delete pod demo-1',
+      'delete pod demo-2',
+    ]);
   });
 
   for (const replicationFactor of [1, 3]) {

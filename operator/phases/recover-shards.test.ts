@@ -89,7 +89,7 @@ describe('shards with stored copies', () => {
     await world.settle();
     expect(world.condition('Degraded')?.reason).to.equal('DataLossHeld');
     expect(world.condition('Degraded')?.message).to.match(
-      /^The volumes of demo-2 have not been read.* have stored copies on demo-0, demo-1, which can lack later writes/,
+      /^The volumes of demo-2 have not been read.*\n.* have stored copies on demo-0, demo-1, which can lack later writes/,
     );
     world.kubernetes.nodesAct = true;
     world.annotate({ [annotations.acceptDataLoss]: '0-5' });
@@ -159,7 +159,7 @@ describe('shards with stored copies', () => {
     world.offsetMs += limits.volumesMs;
     await world.settle();
     expect(world.condition('Degraded')?.message).to.match(
-      /^The volumes of demo-2 have not been read.* Shards 4-5 have no other copy/,
+      /^The volumes of demo-2 have not been read.*\nShards 4-5 have no other copy/,
     );
   });
 

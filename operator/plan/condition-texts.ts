@@ -1,7 +1,7 @@
 /** The messages of conditions about shards, nodes and data. */
 import { problemText } from '@r-db/planner/find-problem.ts';
 import { leaseSelector } from '@r-db/proto/leases.ts';
-import { namesText, rangesText } from '../condition-format.ts';
+import { linesText, namesText, rangesText } from '../condition-format.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
 import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -82,7 +82,7 @@ export function heldText(context: Context): string {
         `To restart them with empty data: ${acceptCommand(context, shards)}`,
     );
   }
-  return texts.join('. ');
+  return linesText(texts);
 }
 
 function acceptCommand({ cluster }: Context, value: string): string {
@@ -197,5 +197,5 @@ export function nodesText({ observed, findings }: Context, reason?: NodeFault['r
     if (fault === undefined || (reason ?? fault.reason) !== fault.reason) continue;
     nodes.set(fault.text, [...(nodes.get(fault.text) ?? []), name]);
   }
-  return namesText([...nodes].map(([text, names]) => `${namesText(names)}: ${text}`));
+  return linesText([...nodes].map(([text, names]) => `${namesText(names)}: ${text}`));
 }

@@ -63,7 +63,8 @@ export function judgeDegraded(
   if (findings.apiErrors.length > 0) faults.push(['ApiErrors', namesText(findings.apiErrors)]);
   const first = faults[0];
   if (first === undefined) return newCondition('Degraded', 'NoFault');
-  return degradedFinding(first[0], faults.map(([, text]) => text).join('. '));
+  // A text can end with a command, so nothing follows it on its line.
+  return degradedFinding(first[0], faults.map(([, text]) => text).join('\n'));
 }
 
 function degradedFinding(
