@@ -1,5 +1,6 @@
 /** The patterns of the keys that a user can access. */
 import { Glob } from '../engine/glob.ts';
+import { isTemporaryKey } from './temporary-keys.ts';
 
 export class KeyPatterns {
   readonly #patterns: readonly KeyPattern[];
@@ -9,6 +10,8 @@ export class KeyPatterns {
   }
 
   matches(key: Uint8Array): boolean {
+    // It can have the data of any user, and its name would only match by chance.
+    if (isTemporaryKey(key)) return false;
     return this.#patterns.some((pattern) => pattern.matches(key));
   }
 }

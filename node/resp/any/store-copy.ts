@@ -1,7 +1,7 @@
 /** The last step of COPY and MOVE on the port `any`: the copy gets its name, and other clients can see it. */
-import { randomUUID } from 'node:crypto';
 import { slotCount } from '@r-db/proto/limits.ts';
 import { crc16, keyToSlot } from '@r-db/proto/slots.ts';
+import { createTemporaryKey } from '../../access/temporary-keys.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import {
   askLeader,
@@ -90,7 +90,7 @@ export async function storeByRenaming(
 
 /** Returns an unused key in the slot of another one. */
 function temporaryPlace({ key, database }: Place): Place {
-  const name = Buffer.from(`{aaaaa}r_db-copy:${randomUUID()}`);
+  const name = createTemporaryKey();
   const slot = keyToSlot(key);
   // The tag changes in place, because thousands of them are tried.
   for (let tag = 0; database === 0 && crc16(name, 1, 6) % slotCount !== slot; tag++) {
