@@ -26,6 +26,14 @@ describe('RDB_USERS', () => {
     }
   });
 
+  it('refuses unknown fields, because a misspelled one would limit nothing', () => {
+    for (const field of ['key', 'db', 'Keys']) {
+      expect(parse([{ name: 'app', access: 'ReadOnly', [field]: 1 }])).to.equal(
+        `fields of user app: name, access, keys, database, not "${field}"`,
+      );
+    }
+  });
+
   it('names the user and the field that is wrong', () => {
     const user = { name: 'app', access: 'ReadOnly' };
     expect(parseUsers('{')).to.match(/^JSON such as \[/);

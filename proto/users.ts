@@ -63,9 +63,13 @@ export function parseUsers(text: string): readonly UserRights[] | string {
 
 function parseUser(given: unknown): UserRights | string {
   const user = (given ?? {}) as Readonly<Record<string, unknown>>;
-  const { name, access, keys = ['*'], database } = user;
+  const { name, access, keys = ['*'], database, ...others } = user;
   if (typeof name !== 'string' || !userNamePattern.test(name)) {
     return 'names of users with 1 to 63 letters, digits, "_", "." and "-"';
+  }
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) {
+    return `fields of user ${name}: name, access, keys, database, not ${JSON.stringify(unknown)}`;
   }
   const level = accessLevels.find((one) => one === access);
   if (level === undefined) return `access of user ${name}: ${accessLevels.join(', ')}`;
