@@ -96,6 +96,20 @@ describe('eviction', function () {
     expect(engine.harness.engine.evictedKeys()).to.be.greaterThan(50_000);
   });
 
+  for (const policy of ['EvictLRU', 'EvictLFU', 'EvictTTL'] as const) {
+    it(`takes equal keys from all slots alike with ${policy}`, () => {
+      const engine = new EvictingEngine(policy);
+      const keys = Array.from({ length: 16_000 }, (_, key) => `{t${key % 16}}${key}`);
+      for (const key of keys) engine.run('SET', key, 'v'.repeat(3000), 'EX', '600');
+      const kept = Array.from(
+        { length: 16 },
+        (_, tag) => keys.filter((key, index) => index % 16 === tag && engine.has(key)).length,
+      );
+      expect(Math.max(...kept)).to.be.lessThan(1000);
+      expect(Math.min(...kept) / Math.max(...kept), kept.join()).to.be.greaterThan(0.6);
+    });
+  }
+
   it('evicts the keys that were not used for the longest time', () => {
     const engine = new EvictingEngine('EvictLRU');
     const value = 'v'.repeat(400);

@@ -39,7 +39,8 @@ export class Candidate {
   record: usize;
   cell: u32;
   score: u32;
-  reserved: u32;
+  /** A random number. Without it, the first cells would lose all their keys among equal scores. */
+  tieBreaker: u32;
 }
 
 // @ts-ignore: decorator
@@ -123,12 +124,12 @@ function visitGroup(thread: Thread, cell: Cell, place: u64, moreGroups: u32): vo
   const sample = sampleOf(thread);
   const before = sample.keys;
   for (let visits = min(groups, moreGroups + 1); visits > 0 && sample.keys == before; visits--) {
-    compareGroup(thread, cell, table, group << 4);
+    compareGroup(thread, cell, table, group << 4, place);
     if (++group == groups) group = 0;
   }
 }
 
-function compareGroup(thread: Thread, cell: Cell, table: Table, first: u32): void {
+function compareGroup(thread: Thread, cell: Cell, table: Table, first: u32, random: u64): void {
   const sample = sampleOf(thread);
   for (let index = first; index < first + 16; index++) {
     const record = recordAt(table, index);
@@ -136,8 +137,9 @@ function compareGroup(thread: Thread, cell: Cell, table: Table, first: u32): voi
     const score = scoreOf(thread, record);
     if (score == 0) continue;
     sample.keys++;
-    if (sample.candidates < CANDIDATES_MAX || score > candidateAt(thread, CANDIDATES_MAX - 1).score) {
-      addCandidate(thread, sample, cell, record, score);
+    const rank = (<u64>score << 32) | (mixed(random + index) >> 32);
+    if (sample.candidates < CANDIDATES_MAX || rank > rankAt(thread, CANDIDATES_MAX - 1)) {
+      addCandidate(thread, sample, cell, record, rank);
     }
   }
 }
@@ -154,9 +156,14 @@ function scoreOf(thread: Thread, record: usize): u32 {
   return unimportance(thread, record) + 1;
 }
 
-function addCandidate(thread: Thread, sample: Sample, cell: Cell, record: usize, score: u32): void {
+function rankAt(thread: Thread, index: u32): u64 {
+  const candidate = candidateAt(thread, index);
+  return (<u64>candidate.score << 32) | candidate.tieBreaker;
+}
+
+function addCandidate(thread: Thread, sample: Sample, cell: Cell, record: usize, rank: u64): void {
   let at = sample.candidates < CANDIDATES_MAX ? sample.candidates++ : CANDIDATES_MAX - 1;
-  while (at > 0 && candidateAt(thread, at - 1).score < score) {
+  while (at > 0 && rankAt(thread, at - 1) < rank) {
     const from = changetype<usize>(candidateAt(thread, at - 1));
     memory.copy(changetype<usize>(candidateAt(thread, at)), from, offsetof<Candidate>());
     at--;
@@ -165,5 +172,6 @@ function addCandidate(thread: Thread, sample: Sample, cell: Cell, record: usize,
   candidate.hash = hashOfRecord(record);
   candidate.record = record;
   candidate.cell = idOfCell(cell);
-  candidate.score = score;
+  candidate.score = <u32>(rank >> 32);
+  candidate.tieBreaker = <u32>rank;
 }
