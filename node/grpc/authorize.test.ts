@@ -9,7 +9,7 @@ import { after, afterEach, before, beforeEach, describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
 import { UserDirectory } from '../access/user-directory.ts';
 import type { CopyReader } from '../replication/copy-reader.ts';
-import { type GrpcHarness, startGrpcHarness } from './testing/grpc-harness.ts';
+import { type GrpcHarness, makeTopology, startGrpcHarness } from './testing/grpc-harness.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
 const users = JSON.stringify([
@@ -130,6 +130,18 @@ describe('users of gRPC', () => {
     );
     expect(await read('ops:secret')).to.match(/^14 UNAVAILABLE: no node is known/);
     backup.close();
+  });
+
+  it('get no further topology after their removal', async () => {
+    const own = new UserDirectory(tableOf(users));
+    const engine = new MemoryEngine({ shards: 4 }).asEngine();
+    await using served = await startGrpcHarness(engine, { users: own });
+    served.setTopology(makeTopology(4, ['a']));
+    const call = served.cluster.topology({}, metadataOf('ops:secret'));
+    await once(call, 'data');
+    own.update(tableOf('[]'));
+    served.setTopology(makeTopology(4, ['b'], 2));
+    expect(await once(call, 'data').catch(String)).to.match(/UNAUTHENTICATED/);
   });
 
   for (const [change, after] of [

@@ -81,6 +81,16 @@ export function findLoginProblem(context: LoginContext, call: Call): OperationEr
   }
 }
 
+/** Throws CallError unless the call has a valid login, and its user still exists. */
+export function requireUser(context: LoginContext, call: Call): void {
+  const user = userOf(context, call);
+  if (!user.isLoggedIn) throw new CallError(removedUserError(user));
+}
+
+function removedUserError({ name }: User): OperationError {
+  return operationError('UNAUTHENTICATED', `there is no user ${name}`);
+}
+
 /** Throws CallError unless the user may change the cluster. */
 export function requireAdmin(context: GrpcContext, call: Call): void {
   const user = userOf(context, call);
@@ -125,7 +135,7 @@ export function requireDatabase(context: GrpcContext, call: Call): User {
 /** gRPC has only database 0. */
 function findDatabaseProblem(user: User): OperationError | undefined {
   const { name, database } = user;
-  if (!user.isLoggedIn) return operationError('UNAUTHENTICATED', `there is no user ${name}`);
+  if (!user.isLoggedIn) return removedUserError(user);
   if (user.mayUseDatabase(0)) return undefined;
   const message = `user ${name} may only use database ${database}, which needs the Redis protocol`;
   return operationError('PERMISSION_DENIED', message);

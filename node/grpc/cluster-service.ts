@@ -12,7 +12,7 @@ import type {
 import { findShard } from '@r-db/proto/slot-ranges.ts';
 import type { Topology, TopologyShard } from '../runtime/topology.ts';
 import { listenForAbort } from './abort-listeners.ts';
-import { requireAdmin, userOf } from './authorize.ts';
+import { requireAdmin, requireUser } from './authorize.ts';
 import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { handOverBeginShare, handOverMsMax } from './limits.ts';
@@ -31,7 +31,7 @@ export function clusterService(
       streamTopology(context, call).catch((error: unknown) => endWithError(call, error, onFault));
     },
     stats: unaryHandler(async (call) => {
-      userOf(context, call);
+      requireUser(context, call);
       if (time.isOver) await time.nextTurn();
       return nodeStatistics(context);
     }, onFault),
@@ -54,7 +54,7 @@ async function streamTopology(
   context: GrpcContext,
   call: ServerWritableStream<TopologyRequest, TopologyResponse>,
 ): Promise<void> {
-  userOf(context, call);
+  requireUser(context, call);
   let sent: Topology | undefined;
   let wake = (): void => undefined;
   const unsubscribe = context.topology.subscribe(() => wake());
@@ -70,6 +70,7 @@ async function streamTopology(
       if (current !== undefined && current !== sent) {
         // All clients get a change at the same moment, which can take longer than a turn should.
         if (context.time.isOver) await context.time.nextTurn();
+        requireUser(context, call);
         const message = topologyMessage(context, current, sent);
         if (message !== undefined && !(await writeMessage(call, message))) return;
         sent = current;
