@@ -54,7 +54,7 @@ export const serverLimits = {
   /** A command that had allocated this much before it parked is too expensive to run at each change of its shard. */
   costlyRetryBytes: 1024 * 1024,
   /**
-   * After this time, such a command runs again even without more free memory, because it may need less by now.
+   * After this time, such a command runs again at the next change of its shard, because it may need less by now.
    * Shorter: a command that never fits keeps its thread busy.
    */
   costlyRetryMs: 1000,
@@ -310,7 +310,8 @@ export const serverLimits = {
   shortagePatiencePromises: 3,
   /**
    * The same in milliseconds while the leader still gets promises, or its own thread is stalled. It covers the
-   * time until a slow disk counts as broken. Longer: clients time out first.
+   * time until a slow disk counts as broken. Longer: clients time out first. It must not exceed
+   * `roomPatienceMs`, or commands without room retry without a pause.
    */
   slowShardPatienceMs: 8_000,
   /**
