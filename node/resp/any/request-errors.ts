@@ -18,5 +18,5 @@ export const repliesLost = Buffer.from(
 );
 export const outOfMemory = Buffer.from(messages.OUT_OF_MEMORY);
 export const lostTwice = Buffer.from(
-  '-UNKNOWN two nodes in a row did not answer this command, so it is not repeated: see their logs\r\n',
+  '-UNKNOWN two nodes in a row did not answer this command, so it is not repeated: check whether they have failed or are overloaded\r\n',
 );
