@@ -72,26 +72,27 @@ export function endWithError(
 /** The part of a streaming call that sends messages. */
 interface Writable<Response> {
   readonly cancelled: boolean;
-  write(message: Response): boolean;
+  write(message: Response, onSent: () => void): unknown;
   once(event: string, listener: () => void): unknown;
   off(event: string, listener: () => void): unknown;
 }
 
 /**
- * Writes a message and waits until the client accepts more. Returns false if the client has gone.
+ * Writes a message and waits until it is sent. Returns false if the client has gone.
+ * grpc-js would queue 16 messages of any size, but the memory for calls only counts the first.
  */
 export async function writeMessage<Response>(
   call: Writable<Response>,
   message: Response,
 ): Promise<boolean> {
   if (call.cancelled) return false;
-  if (call.write(message)) return true;
   await new Promise<void>((resolve) => {
     const settle = (): void => {
-      for (const event of ['drain', 'cancelled', 'close']) call.off(event, settle);
+      for (const event of ['cancelled', 'close']) call.off(event, settle);
       resolve();
     };
-    for (const event of ['drain', 'cancelled', 'close']) call.once(event, settle);
+    for (const event of ['cancelled', 'close']) call.once(event, settle);
+    call.write(message, settle);
   });
   return !call.cancelled;
 }

@@ -36,7 +36,9 @@ describe('an open stream of batches', () => {
       clock: { monotonicMs: () => 0 },
     };
     const call = {
-      write: () => true,
+      write: (_answer: unknown, onSent: () => void) => onSent(),
+      once: () => {},
+      off: () => {},
       end: () => {},
       async *[Symbol.asyncIterator]() {
         const sent: WeakRef<Uint8Array>[] = [];
