@@ -15,6 +15,7 @@ import { memoryLevel, memoryText } from './plan/judge-memory.ts';
 import { cpuCoresOf } from './plan/pod-cpu.ts';
 import { isReady, isStarting } from './plan/pod-health.ts';
 import { ledShards } from './plan/serving-copies.ts';
+import { estimateShardBytes } from './plan/shard-sizes.ts';
 import { targetOf } from './query-node.ts';
 import { asCluster } from './rdbcluster.ts';
 import type { Figures, NodeLoad, ShardLoad, Tools } from './reconcile-context.ts';
@@ -114,6 +115,7 @@ export class FiguresCollector {
     return {
       collectedMs: tools.nowMs(),
       shards: isWhole ? shards : undefined,
+      estimatedBytes: estimateShardBytes(observed, shards, this.of(keyText(key))),
       nodes,
       fullStartingNodes,
       isolatedNodes,

@@ -54,6 +54,8 @@ export interface Figures {
    * partial sum would be wrong.
    */
   readonly shards: ReadonlyMap<number, ShardLoad> | undefined;
+  /** The sizes of shards, also of those that no leader has reported. */
+  readonly estimatedBytes?: ReadonlyMap<number, number>;
   /** The ready nodes that have answered, by name. */
   readonly nodes: ReadonlyMap<string, NodeLoad>;
   /** Nodes whose memory is full before they are ready. */

@@ -25,7 +25,7 @@ export function plannerInput(context: Context): PlannerInput {
     nodes,
     shards: shards.map((shard, index) => ({
       ...shard,
-      bytes: figures?.shards?.get(index)?.bytes ?? 0,
+      bytes: figures?.shards?.get(index)?.bytes ?? figures?.estimatedBytes?.get(index) ?? 0,
       isPinned: isPinned(observed.shards.get(index), nowMs),
     })),
     replicationFactor: cluster.spec.replicationFactor,
