@@ -11,6 +11,7 @@ import { World } from './testing/world.ts';
 describe('the figures of a cluster', () => {
   let world: World;
   let collector: FiguresCollector;
+  let changes = 0;
   const answers = new Map<string, Partial<NodeFigures>>();
   beforeEach(async () => {
     world = await World.start();
@@ -34,7 +35,7 @@ describe('the figures of a cluster', () => {
       view: world.view,
       clusters: () => [{ namespace: 'default', name: 'demo' }],
       scheduler: new ManualScheduler(),
-      onChange: () => {},
+      onChange: () => changes++,
     });
   });
   afterEach(() => world[Symbol.asyncDispose]());
@@ -76,6 +77,25 @@ describe('the figures of a cluster', () => {
     expect(await explain(0.5)).to.equal('demo-1: not ready for more than a minute');
     expect(await explain(1)).to.match(/^demo-1: .* its memory is full.* resources\.limits\.memory/);
     expect(world.condition('MemoryFull')?.message).to.include('memory budget of demo-1 is left');
+  });
+
+  it('name the failing disk of a node that does not become ready', async () => {
+    world.kubernetes.broken.add('demo-1');
+    await world.settle();
+    answers.set('demo-1', {});
+    await collect();
+    changes = 0;
+    answers.set('demo-1', { isDiskFailing: true });
+    for (const waitMs of [0, limits.unhealthyAfterMs]) {
+      world.offsetMs += waitMs;
+      await world.reconcile({ figures: await collect() });
+      expect(world.reasonOf('Degraded')).to.equal('DiskFailing');
+      expect(world.condition('Degraded')?.message).to.include('data-demo-1');
+    }
+    expect(changes).to.equal(1);
+    answers.set('demo-1', {});
+    await world.reconcile({ figures: await collect() });
+    expect(world.reasonOf('Degraded')).to.equal('NodesUnhealthy');
   });
 
   it('explain at once that a node is isolated, and its pod stays', async () => {

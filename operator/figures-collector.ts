@@ -11,6 +11,7 @@ import { limits } from './limits.ts';
 import { eachBounded, ObjectTooLargeError, type View } from './object-api.ts';
 import { observeCluster } from './observe-cluster.ts';
 import { roundFigure, sumShards } from './plan/build-status.ts';
+import { nodesWithFailingDisks } from './plan/failing-disks.ts';
 import { memoryLevel, memoryText } from './plan/judge-memory.ts';
 import { cpuCoresOf } from './plan/pod-cpu.ts';
 import { isReady, isStarting } from './plan/pod-health.ts';
@@ -94,6 +95,7 @@ export class FiguresCollector {
     const nodes = new Map<string, NodeLoad>();
     const shards = new Map<number, ShardLoad>();
     const fullStartingNodes = new Set<string>();
+    const failingStartingNodes = new Set<string>();
     const isolatedNodes = new Set<string>();
     await eachBounded(observed.nodes, limits.requestsAtOnce, async (node) => {
       const { name, pod } = node;
@@ -103,6 +105,7 @@ export class FiguresCollector {
       if (answer.isIsolated === true) isolatedNodes.add(name);
       if (!isReady(pod)) {
         if (memoryLevel(answer.memoryUsed) === 'full') fullStartingNodes.add(name);
+        if (answer.isDiskFailing === true) failingStartingNodes.add(name);
         return;
       }
       nodes.set(name, loadOf(answer, pod));
@@ -118,6 +121,7 @@ export class FiguresCollector {
       estimatedBytes: estimateShardBytes(observed, shards, this.of(keyText(key))),
       nodes,
       fullStartingNodes,
+      failingStartingNodes,
       isolatedNodes,
     };
   }
@@ -141,12 +145,11 @@ function statusText(figures: Figures | undefined): string {
   if (figures === undefined) return '';
   const { shards, nodes, fullStartingNodes = [], isolatedNodes = [] } = figures;
   const levels = [...nodes]
-    .map(([node, { memoryUsed, isDiskFailing, isCutOff }]) =>
-      [node, memoryLevel(memoryUsed), isDiskFailing, isCutOff].join(' '),
-    )
+    .map(([node, { memoryUsed, isCutOff }]) => [node, memoryLevel(memoryUsed), isCutOff].join(' '))
     .sort();
   const data = sumShards(shards);
   const amounts = data === undefined ? '' : `${roundFigure(data.keys)} ${roundFigure(data.bytes)}`;
   const unready = [...fullStartingNodes, ...[...isolatedNodes].map((node) => `${node} isolated`)];
-  return [amounts, memoryText(nodes), ...levels, ...unready.sort()].join();
+  const disks = nodesWithFailingDisks(figures).map((node) => `${node} disk`);
+  return [amounts, memoryText(nodes), ...levels, ...disks, ...unready.sort()].join();
 }

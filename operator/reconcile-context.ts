@@ -60,6 +60,8 @@ export interface Figures {
   readonly nodes: ReadonlyMap<string, NodeLoad>;
   /** Nodes whose memory is full before they are ready. */
   readonly fullStartingNodes?: ReadonlySet<string>;
+  /** Nodes whose disk fails before they are ready. */
+  readonly failingStartingNodes?: ReadonlySet<string>;
   /** Nodes that reach no leader, although leaders serve. */
   readonly isolatedNodes?: ReadonlySet<string>;
 }

@@ -44,14 +44,17 @@ export function judgeDegraded(
   if (observed.unreadable.length > 0) {
     faults.push(['LeasesUnreadable', namesText(observed.unreadable)]);
   }
-  for (const reason of ['PodsNotCreated', 'HostsLost', 'NodesUnhealthy'] as const) {
+  for (const reason of ['PodsNotCreated', 'HostsLost'] as const) {
     const text = nodesText(context, reason);
     if (text !== '') faults.push([reason, text]);
   }
-  const cutOff = cutOffText(context);
-  if (cutOff !== undefined) faults.push(['NodesCutOff', cutOff]);
+  // A failing disk keeps a restarted pod from becoming ready, so the cause comes first.
   const disks = failingDisksText(context);
   if (disks !== undefined) faults.push(['DiskFailing', disks]);
+  const unhealthy = nodesText(context, 'NodesUnhealthy');
+  if (unhealthy !== '') faults.push(['NodesUnhealthy', unhealthy]);
+  const cutOff = cutOffText(context);
+  if (cutOff !== undefined) faults.push(['NodesCutOff', cutOff]);
   const deletedClaims = deletedClaimsText(observed);
   if (deletedClaims !== undefined) faults.push(['ClaimsDeleted', deletedClaims]);
   if (memory?.status === true) faults.push(['MemoryFull', memory.message]);
