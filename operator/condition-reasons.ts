@@ -305,8 +305,9 @@ export const reasons = {
     LeasesLost: {
       status: true,
       meaning:
-        'Leases of shards were deleted. The operator creates them again when every affected node has answered or is gone.',
-      action: 'Find out who deletes Leases. If a node does not answer, check its pod.',
+        'Leases of shards were deleted, or a new cluster adopts volumes. The operator creates the Leases when every affected node has answered or is gone.',
+      action:
+        'If a node does not answer, check its pod. Except in an adoption, find out who deletes Leases.',
     },
     LeasesUnreadable: {
       status: true,
@@ -339,7 +340,7 @@ export const reasons = {
     DiskFailing: {
       status: true,
       meaning:
-        'The volume of a node is full, hangs or is too slow. Other nodes lead its shards, and it returns by itself.',
+        'The volume of a node is full, hangs or is too slow. Other nodes lead its shards, and it returns by itself. Shards without another copy refuse writes.',
       action:
         'Raise persistence.volumeClaim.size if the volume is full. The log of the pod has the reason.',
     },

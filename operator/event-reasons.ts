@@ -48,7 +48,8 @@ export const events = {
   MoveAccepted: 'The operator carries out a move that a person has requested with rdb move.',
   MoveRefused: 'The operator refuses a requested move. The message contains the reason.',
   AssignmentRepaired: 'An assignment was invalid, and the operator has replaced it.',
-  LeaseRecreated: 'A Lease was deleted, and the operator has created it again.',
+  LeaseRecreated:
+    'A Lease was deleted, and the operator has created it again. This is normal when a new cluster adopts volumes.',
   SecretRecreated:
     'The Secret of the cluster was deleted, and the operator has created it again with the same content.',
   SecretLost:
