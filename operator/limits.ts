@@ -74,6 +74,11 @@ export const limits = {
    * takes milliseconds.
    */
   releaseRetryMs: 250,
+  /**
+   * Leaving pods keep an old template for this time after all others have the new one. Most scale-ins end
+   * earlier, and an old password must not stay valid for long.
+   */
+  leavingPodSparedMs: 300_000,
 
   /** Bounds of passwords, which are those of the nodes (node/access/limits.ts). */
   passwordBytesMax: 512,

@@ -10,9 +10,10 @@ import { annotationOf, type KubernetesObject, keyOf, type Pod } from '../kuberne
 import { limits } from '../limits.ts';
 import { eachBounded, isApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
-import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
 import { isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
+import { neededNodes } from '../plan/remaining-nodes.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { adviseOnDamage, explainClaim } from './explain-claim.ts';
 
@@ -32,7 +33,7 @@ export async function diagnoseNodes(context: Context): Promise<void> {
 function missingNodes(context: Context): ObservedNode[] {
   const { observed, cluster, tools, findings, nowMs } = context;
   if (observed.statefulSet === undefined || isHibernating(context)) return [];
-  return stayingNodes(observed).filter(({ name, pod }) => {
+  return neededNodes(observed).filter(({ name, pod }) => {
     const fact = `${cluster.metadata.uid}/${name} has no pod`;
     if (pod !== undefined) {
       tools.history.forgetFact(fact);

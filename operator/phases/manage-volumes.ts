@@ -8,6 +8,7 @@ import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
 import { ordinalOf } from '../object-names.ts';
+import { isNamed } from '../plan/remaining-nodes.ts';
 import { parseQuantity } from '../quantity.ts';
 import { asCluster, type RDbCluster } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -15,7 +16,6 @@ import type { Persistence } from '../resolve-spec.ts';
 import { ownerReference } from '../specs/owned-object.ts';
 import { isForeignClaim, keptClaims, nodeOfClaim } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
-import { isNamed } from './release-nodes.ts';
 
 export async function manageVolumes(context: Context): Promise<void> {
   const { observed, cluster, resolved, findings } = context;

@@ -4,13 +4,14 @@
  */
 
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
-import { parseShardLease, type ShardLeaseContent } from '@r-db/proto/leases.ts';
+import { parseShardLease } from '@r-db/proto/leases.ts';
 import { recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import { ordinalOf } from '../object-names.ts';
-import type { Observed, ObservedNode } from '../observe-cluster.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
 import { isReady } from '../plan/pod-health.ts';
+import { isNamed, nodesIn } from '../plan/remaining-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
@@ -67,18 +68,6 @@ export async function deleteNodeLeases(context: Context): Promise<void> {
       recordRefusal(context, `Lease ${name}`, new ApiError(code, message));
     }
   });
-}
-
-/** True if a shard Lease names the node. Also true if a Lease is missing or can't be parsed. */
-export function isNamed({ shards, shardCount }: Observed, node: string): boolean {
-  if (shards.size < shardCount) return true;
-  return [...shards.values()].some(
-    ({ content }) => content === undefined || nodesIn(content).includes(node),
-  );
-}
-
-function nodesIn({ assignment, inSync, leader, recoverFrom }: ShardLeaseContent): string[] {
-  return [...assignment, ...[...inSync, leader, recoverFrom].flatMap((one) => one?.node ?? [])];
 }
 
 /** Asks a running node, because the Leases in the operator's cache can be old. */

@@ -10,7 +10,8 @@ import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
-import { planReplacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
+import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
+import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
 
@@ -25,10 +26,11 @@ export async function replaceNextPod(context: Context): Promise<void> {
     accepted,
     copiesMin: leastCopies(context),
   });
-  findings.replacement =
+  const replacement =
     planned.kind === 'evacuate' && findings.placement?.stuckEvacuation !== undefined
       ? replaceOnlyCopy(observed, planned.node, { template, outdated: planned.outdated })
       : planned;
+  findings.replacement = spareLeavingPods(context, replacement);
   if (findings.replacement.kind !== 'replace' || cluster.spec.paused || statefulSet === undefined) {
     return;
   }
@@ -59,6 +61,25 @@ export async function replaceNextPod(context: Context): Promise<void> {
   await tryWrite(context, { kind: 'Pod', metadata: { name } }, () =>
     tools.api.delete(resourceTypes.Pod, keyOf(pod), { uid, resourceVersion }),
   );
+}
+
+/** A restart would only delay pods that go soon. So they get some time, unless the scale-in is refused. */
+function spareLeavingPods(context: Context, replacement: Replacement): Replacement {
+  const { observed, cluster, findings, tools, nowMs } = context;
+  const fact = `${cluster.metadata.uid} has only leaving pods to replace`;
+  const outdated = replacement.kind === 'done' ? [] : replacement.outdated;
+  const nodes = observed.nodes.filter(({ name }) => outdated.includes(name));
+  if (nodes.length === 0 || nodes.some(({ isLeaving }) => !isLeaving)) {
+    tools.history.forgetFact(fact);
+    return replacement;
+  }
+  const leftMs = tools.history.firstNoticedMs(fact, nowMs) + limits.leavingPodSparedMs - nowMs;
+  const isRefused = findings.placement?.problems[0] !== undefined;
+  // A pod can need the new template to start, and to hand over its data.
+  const isRepair = replacement.kind === 'replace' && !isReady(replacement.node.pod);
+  if (leftMs <= 0 || isRefused || isRepair) return replacement;
+  requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
+  return { kind: 'wait', outdated, underReplicated: [], mayLeave: true };
 }
 
 /** Further copies can need the memory of the new pods. Then it is enough that each shard can spare one. */

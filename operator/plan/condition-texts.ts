@@ -3,10 +3,10 @@ import { problemText } from '@r-db/planner/find-problem.ts';
 import { leaseSelector } from '@r-db/proto/leases.ts';
 import { linesText, namesText, rangesText } from '../condition-format.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
-import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { isReady, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
+import { neededNodes } from './remaining-nodes.ts';
 import type { ShardSummary } from './shard-summary.ts';
 
 export function specProblemText({ resolved, findings }: Context): string {
@@ -116,6 +116,9 @@ export function replacementText(context: Context): string {
     return `Nodes to replace: ${namesText(outdated)}; the data of ${node.name} moves to other nodes first`;
   }
   const outdated = replacement.kind === 'done' ? [] : replacement.outdated;
+  if (replacement.kind === 'wait' && replacement.mayLeave === true) {
+    return `Nodes to replace: ${namesText(outdated)}; waiting a few minutes, because they leave the cluster`;
+  }
   const awaited = awaitedSecretsText(context);
   if (awaited !== undefined) {
     return `Nodes to replace: ${namesText(outdated)}; waiting until ${awaited}`;
@@ -166,7 +169,7 @@ export function unavailableText(context: Context, { led, tooFewInSync }: ShardSu
 }
 
 function unreadyText({ observed }: Context): string {
-  const nodes = stayingNodes(observed)
+  const nodes = neededNodes(observed)
     .filter(({ pod }) => !isReady(pod))
     .map(({ name }) => name);
   return nodes.length === 0 ? '' : `; not ready: ${namesText(nodes)}`;
@@ -181,7 +184,7 @@ function unledText(context: Context, led: ReadonlySet<number>): string {
 }
 
 export function progressText({ observed }: Context, led: ReadonlySet<number>): string {
-  const nodes = stayingNodes(observed);
+  const nodes = neededNodes(observed);
   const ready = nodes.filter(({ pod }) => isReady(pod)).length;
   return `${ready} of ${nodes.length} nodes are ready, ${led.size} of ${observed.shardCount} shards are led`;
 }

@@ -11,12 +11,13 @@ import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { planReplacement } from './plan-replacement.ts';
 import { conditionOf, isReady, isTerminating } from './pod-health.ts';
+import { remainingNodes } from './remaining-nodes.ts';
 
 export function findEvacuations(context: Context): ReadonlySet<string> {
   const { observed, cluster } = context;
   if (cluster.spec.replicationFactor > 1) return new Set(nodesAwayForLong(context));
   const { template } = context.findings;
-  if (template === undefined || stayingNodes(observed).length === 1) return new Set();
+  if (template === undefined || remainingNodes(observed).length === 1) return new Set();
   const accepted = context.acceptance.templateHash === template.hash;
   const replacement = planReplacement(observed, { template, accepted });
   const isNext = replacement.kind === 'evacuate' || replacement.kind === 'replace';

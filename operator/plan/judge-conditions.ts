@@ -29,6 +29,8 @@ import { judgeMemory } from './judge-memory.ts';
 import { judgeBalanced, movesText, sizeChangeText } from './judge-moves.ts';
 import { judgeRestore } from './judge-restore.ts';
 import { isReady } from './pod-health.ts';
+import { neededNodes } from './remaining-nodes.ts';
+import { copiesOf, findUnderReplicated } from './serving-copies.ts';
 import type { ShardSummary } from './shard-summary.ts';
 
 export function judgeConditions(context: Context, summary: ShardSummary): NewCondition[] {
@@ -171,7 +173,9 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
   }
   const [shortage] = findings.placement?.problems ?? [];
   if (shortage !== undefined) {
-    return newCondition('Progressing', 'Blocked', problemText(shortage));
+    return (
+      judgeRestart(context, led) ?? newCondition('Progressing', 'Blocked', problemText(shortage))
+    );
   }
   const sizeText = sizeChangeText(context);
   if (sizeText !== undefined) return newCondition('Progressing', 'ChangingNodes', sizeText);
@@ -192,12 +196,20 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
   if (copiesText !== undefined) return newCondition('Progressing', 'ChangingCopies', copiesText);
   const moves = movesText(context);
   if (moves !== undefined) return newCondition('Progressing', 'MovingShards', moves);
-  if (underReplicated.length > 0) {
-    return newCondition(
-      'Progressing',
-      'CatchingUp',
-      `Copies of shards ${rangesText(underReplicated)} are catching up`,
-    );
-  }
-  return newCondition('Progressing', 'Stable');
+  return judgeCatchingUp(underReplicated) ?? newCondition('Progressing', 'Stable');
+}
+
+/** A lack of room must not hide that the last pod of a rollout still starts or catches up. */
+function judgeRestart(context: Context, led: ReadonlySet<number>): NewCondition | undefined {
+  const { observed, cluster } = context;
+  if (isNewCluster(cluster)) return undefined;
+  return neededNodes(observed).every(({ pod }) => isReady(pod))
+    ? judgeCatchingUp(findUnderReplicated(observed, copiesOf(observed), 1))
+    : newCondition('Progressing', 'StartingNodes', progressText(context, led));
+}
+
+function judgeCatchingUp(shards: readonly number[]): NewCondition | undefined {
+  if (shards.length === 0) return undefined;
+  const text = `Copies of shards ${rangesText(shards)} are catching up`;
+  return newCondition('Progressing', 'CatchingUp', text);
 }

@@ -24,7 +24,8 @@ export function provenImage(context: Context): string | undefined {
   const isProven =
     hash !== undefined &&
     findings.isComplete &&
-    stayingNodes(observed).every(({ pod }) => isReady(pod) && templateHashOf(pod) === hash);
+    observed.nodes.every(({ pod }) => pod === undefined || templateHashOf(pod) === hash) &&
+    stayingNodes(observed).every(({ pod }) => isReady(pod));
   return isProven ? imageOf(context) : cluster.status?.image;
 }
 

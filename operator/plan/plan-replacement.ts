@@ -2,12 +2,13 @@
 import type { ShardLeaseContent } from '@r-db/proto/leases.ts';
 import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
-import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
+import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 import { needsSeedInConfigMap } from '../specs/settings-mounts.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
 import { isReady, isTerminating } from './pod-health.ts';
+import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf, findUnderReplicated } from './serving-copies.ts';
 
 export type Replacement =
@@ -21,6 +22,8 @@ export type Replacement =
       readonly outdated: readonly string[];
       /** Shards whose copies must all be in sync first. */
       readonly underReplicated: readonly number[];
+      /** Only leaving pods are outdated, and they will probably go soon. */
+      readonly mayLeave?: true;
     }
   /** The next pod has the only copies of its shards, so they must move to other nodes first. */
   | {
@@ -53,12 +56,13 @@ interface ReplacementOptions {
 /**
  * Chooses one pod at a time. A serving pod is replaced only while every copy of every shard is in
  * sync. Then other nodes have all of its data, and take over its shards.
+ * Leaving pods come last, because new pods with more memory can allow them to go.
  */
 export function planReplacement(
   observed: Observed,
   { template, accepted, copiesMin }: ReplacementOptions,
 ): Replacement {
-  const nodes = stayingNodes(observed);
+  const nodes = remainingNodes(observed);
   const outdated = nodes.filter(
     ({ pod }) => pod !== undefined && annotationOf(pod, annotations.templateHash) !== template.hash,
   );
@@ -69,7 +73,7 @@ export function planReplacement(
   const isCutOff =
     !needsSeedInConfigMap(template.spec) &&
     outdated.some(({ pod }) => needsSeedInConfigMap(pod?.spec));
-  const fresh = nodes.filter((node) => !outdated.includes(node));
+  const fresh = nodes.filter((node) => !outdated.includes(node) && isNodeNeeded(observed, node));
   const isEnding = observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod));
   const blocking = isEnding ? undefined : findBlockingNode(nodes, template);
   if (blocking?.blocksOthers === true && !holdsOnlyCopy(observed, blocking.node.name)) {
@@ -89,14 +93,19 @@ export function planReplacement(
       !isReady(pod) && (!holdsCopy(observed, name) || (!isCutOff && isSpare(observed, name))),
   );
   if (idle !== undefined) return { kind: 'replace', node: idle, outdated: names };
-  const [next] = inOrder(observed, candidates);
+  const staying = candidates.filter(({ isLeaving }) => !isLeaving);
+  // The highest ordinal goes as soon as it is empty. Until then, the others can use its room.
+  const queue = staying.length > 0 ? inOrder(observed, staying) : candidates;
+  const empty = queue.find((node) => !isNodeNeeded(observed, node));
+  if (empty !== undefined) return { kind: 'replace', node: empty, outdated: names };
+  const [next] = queue;
   if (next === undefined) return { kind: 'done' };
   if (accepted) return { kind: 'replace', node: next, outdated: names };
   if (isCutOff) return { kind: 'ask', outdated: names, why: 'EarlierNodes' };
-  const harmless = inOrder(observed, candidates).find(({ name }) => !holdsOnlyCopy(observed, name));
+  const harmless = queue.find(({ name }) => !holdsOnlyCopy(observed, name));
   if (observed.cluster.spec.replicationFactor === 1) {
     if (harmless !== undefined) return { kind: 'replace', node: harmless, outdated: names };
-    return stayingNodes(observed).length === 1
+    return nodes.length === 1
       ? replaceOnlyCopy(observed, next, { template, outdated: names })
       : { kind: 'evacuate', node: next, outdated: names };
   }
@@ -132,8 +141,9 @@ function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rol
     !isReady(node.pod) && keepsVolume(observed, node, template);
   const hasStarted = ({ pod, lease }: ObservedNode): boolean =>
     pod !== undefined && lease?.content?.podUid === pod.metadata.uid;
-  if (!outdated.every(isStranded) || !fresh.every(hasStarted)) return undefined;
-  return outdated.find(({ name }) => !isSpare(observed, name));
+  const affected = outdated.filter((node) => !node.isLeaving || isStranded(node));
+  if (!affected.every(isStranded) || !fresh.every(hasStarted)) return undefined;
+  return affected.find(({ name }) => !isSpare(observed, name));
 }
 
 function keepsVolume(observed: Observed, node: ObservedNode, template: PodTemplate): boolean {

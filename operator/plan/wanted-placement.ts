@@ -7,6 +7,7 @@ import type { RDbCluster, Rebalance } from '../rdbcluster.ts';
 import { type Context, requestRecheck, type ShardLoad } from '../reconcile-context.ts';
 import { isNewCluster } from './current-assignments.ts';
 import { findEvacuations } from './evacuations.ts';
+import { planDetour } from './plan-detour.ts';
 import { type MovePlan, planImprovingMoves } from './plan-moves.ts';
 import { plannerInput } from './planner-input.ts';
 import { isReady } from './pod-health.ts';
@@ -65,21 +66,26 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const [stuckEvacuation] = evacuated.size === 0 ? [] : wanted.problems;
   const nodes = nodesWithout(stuckEvacuation === undefined ? evacuated : new Set());
   const placement = stuckEvacuation === undefined ? wanted : planPlacement({ ...plan, nodes });
-  const moves = planImprovingMoves(
-    { ...plan, nodes },
-    {
-      placement,
-      current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
-      catchingUp: countCatchingUp(observed),
-      maxConcurrentMoves,
-      balance: mode === 'Automatic',
-    },
-  );
+  const isRefused = stuckEvacuation !== undefined && placement.problems.length > 0;
+  const detour = isRefused ? planDetour(context, plan, evacuated) : undefined;
+  const moves = planImprovingMoves(detour?.input ?? { ...plan, nodes }, {
+    placement: detour?.placement ?? placement,
+    current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
+    catchingUp: countCatchingUp(observed),
+    maxConcurrentMoves,
+    balance: mode === 'Automatic',
+  });
   const { proposed } = moves;
   const rebalance = proposeRebalance(cluster, { approved, proposed, shards: input.shards });
   const awaitsFigures =
     isSettled && loads === undefined && isAwaitingFigures(context, 'to balance');
-  return { ...moves, awaitsFigures, rebalance, problems: placement.problems, stuckEvacuation };
+  return {
+    ...moves,
+    awaitsFigures,
+    rebalance,
+    problems: placement.problems,
+    stuckEvacuation: detour === undefined ? stuckEvacuation : undefined,
+  };
 }
 
 /** Returns undefined if the size of any shard is unknown, or too old. */
