@@ -56,6 +56,23 @@ describe('hostile scripts', () => {
     }
   });
 
+  it('look at the clock inside of the strings of JSON', () => {
+    let looks = 0;
+    const harness = makeScripted(() => looks++);
+    for (const [name, part] of [
+      ['decode', '\\n'],
+      ['decode', '\\u20ac'],
+      ['decode', `${'x'.repeat(997)}","`],
+      ['encode', '\n'],
+      ['encode', `${'x'.repeat(9)}/`],
+    ] as const) {
+      looks = 0;
+      const text = `["${part.repeat(240_000 / part.length)}"]`;
+      expect(run(harness, ['EVAL', `cjson.${name}(ARGV[1])`, '0', text])).to.equal('$-1\r\n');
+      expect(looks, `${name} ${part}`).to.be.at.least(12);
+    }
+  });
+
   it('look at the clock often if a loop or function is long', () => {
     const evaluate = makeEvaluator();
     const body = 'x = 1.5 .. 2.5 '.repeat(1000);

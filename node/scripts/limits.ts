@@ -29,6 +29,8 @@ export const scriptLimits = {
   forwardedSourceBytesMax: 2 ** 19,
   /** The reply to a command that doesn't fit into the output window. */
   replyBytesMax: 8 * 2 ** 20,
+  /** `cjson` converts a string with escapes in parts of this length, and can look at the clock between them. */
+  jsonPartBytes: 2048,
   /** Length of a message that a script logs. */
   logMessageBytesMax: 1024,
   /** A unit of work, as the engine counts it, takes about as long as this number of steps. */

@@ -1,6 +1,8 @@
 /** The library `cjson`. Texts contain one character for each byte, so UTF-8 passes through unchanged. */
+import { scriptLimits } from '../limits.ts';
 import { jsonSettings, settingFunctions } from './cjson-settings.ts';
 import { JsonDecoder } from './json-decoder.ts';
+import { encodeCodePoint, readCodePoint } from './json-unicode.ts';
 import type { LuaArguments } from './lua-arguments.ts';
 import { libraryFunctions, readOnlyTable, returnOne } from './lua-libraries.ts';
 import { replaceEach, spendBytes, spendSteps, throwError } from './lua-state.ts';
@@ -18,15 +20,44 @@ const escapes: Readonly<Record<string, string>> = {
 };
 
 /** Everything but printable characters, and three of those. */
-const special = /[^ !#-.0-[\]-~\x80-\xff]/g;
+const special = /[^ !#-.0-[\]-~\x80-\xff]/;
+
+const escapesByCode = Array.from({ length: 256 }, (_, code) => {
+  const character = String.fromCharCode(code);
+  if (!special.test(character)) return undefined;
+  return Buffer.from(escapes[character] ?? `\\u${code.toString(16).padStart(4, '0')}`);
+});
+
+const { jsonPartBytes } = scriptLimits;
+/** An escape has up to six bytes. */
+const part = Buffer.alloc(jsonPartBytes * 6);
 
 function encodeText(text: string): string {
   spendBytes(text.length + 2);
-  const escapedText = replaceEach(text, special, ([character]) => {
-    const code = character.charCodeAt(0).toString(16).padStart(4, '0');
-    return escapes[character] ?? `\\u${code}`;
-  });
-  return `"${escapedText}"`;
+  if (!special.test(text)) return `"${text}"`;
+  let encoded = '';
+  for (let at = 0; at < text.length; at += jsonPartBytes) {
+    encoded += escapePart(text.slice(at, at + jsonPartBytes));
+  }
+  return `"${encoded}"`;
+}
+
+/** Collects bytes, because it is slow to append to a string for each escape. */
+function escapePart(text: string): string {
+  if (!special.test(text)) return text;
+  let length = 0;
+  let count = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    const bytes = escapesByCode[code];
+    if (bytes === undefined) part[length++] = code;
+    else {
+      for (let index = 0; index < bytes.length; index++) part[length++] = bytes[index] ?? 0;
+      count++;
+    }
+  }
+  spendSteps(count * 8);
+  return part.toString('latin1', 0, length);
 }
 
 function encodeNumber(value: number): string {
@@ -96,24 +127,22 @@ function encodeObject(table: LuaTable, depth: number): string {
   return `{${parts.join(',')}}`;
 }
 
-const escaped = /\\(?:u(d[89ab][\da-f]{2})\\u(d[c-f][\da-f]{2})|u([\da-f]{4})|.)/gis;
+const escaped = /\\(?:ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|u[\da-f]{4}|.)/gis;
 
 /** Replaces escaped characters above 127 by their bytes in UTF-8. */
 function expandCharacters(text: string): string {
-  return replaceEach(text, escaped, ([whole, high, low, single]) => {
-    const codes = [high, low, single].filter((code) => code !== undefined);
-    const units = codes.map((code) => Number.parseInt(code, 16));
-    if (units.length === 0 || (units[0] ?? 0) < 128) return whole;
-    return Buffer.from(String.fromCharCode(...units)).toString('latin1');
+  return replaceEach(text, escaped, ([whole]) => {
+    const code = readCodePoint(whole, 0);
+    return code < 128 ? whole : encodeCodePoint(code);
   });
 }
 
 function decode(given: LuaArguments): LuaValue {
   const text = given.text(1);
   spendBytes(text.length * 4);
-  spendSteps(text.length >> 3);
   // `JSON.parse` can't be interrupted.
   if (text.length > parsedBytesMax) return decodeInSteps(text);
+  spendSteps(text.length >> 3);
   let parsed: unknown;
   try {
     parsed = JSON.parse(text.includes('\\u') ? expandCharacters(text) : text);

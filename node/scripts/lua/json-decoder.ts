@@ -2,6 +2,8 @@
  * Decodes JSON like the library `cjson`: with its errors, and with numbers that JSON doesn't have. It is slow, so it only
  * runs for long texts, and for those that `JSON.parse` refuses.
  */
+import { scriptLimits } from '../limits.ts';
+import { encodeCodePoint, readCodePoint } from './json-unicode.ts';
 import { spendSteps, throwError } from './lua-state.ts';
 import { LuaTable } from './lua-table.ts';
 import { type LuaUserdata, type LuaValue, parseNumber } from './lua-values.ts';
@@ -18,18 +20,30 @@ const symbols: Readonly<Record<string, string>> = {
   ...{ ':': 'T_COLON', ',': 'T_COMMA' },
 };
 const blanks = /[ \t\r\n]*/y;
+const plainText = /[^"\\]*/y;
 const word = /true|false|null/y;
 const number = /[-+]?(?:0x[\da-f]+|inf(?:inity)?|nan|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?)/iy;
 const invalidNumber = /^(?:\+|-?(?:0[x\d]|inf|nan))/i;
 const escapes: Readonly<Record<string, string>> = {
   ...{ '"': '"', '\\': '\\', '/': '/', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' },
 };
+/** The byte for each letter behind a backslash. 0: there is none. */
+const escapedBytes = Uint8Array.from(
+  { length: 256 },
+  (_, code) => escapes[String.fromCharCode(code)]?.charCodeAt(0) ?? 0,
+);
+const quote = 0x22;
+const backslash = 0x5c;
+/** The last character can have four bytes. */
+const part = Buffer.alloc(scriptLimits.jsonPartBytes + 4);
 
 export class JsonDecoder {
   readonly #text: string;
   readonly #options: JsonOptions;
   #at = 0;
   #start = 0;
+  /** Steps that were counted for the bytes before `#at`. */
+  #byteSteps = 0;
   /** Type of the current token, or what is wrong with it. */
   #type = '';
   #value: LuaValue;
@@ -62,9 +76,22 @@ export class JsonDecoder {
     return this.#type === type;
   }
 
+  #skip(pattern: RegExp): void {
+    pattern.lastIndex = this.#at;
+    if (pattern.test(this.#text)) this.#at = pattern.lastIndex;
+  }
+
+  /** Bytes count while they are read, so the time of a script can also end inside of a string. */
+  #countBytes(): void {
+    const steps = this.#at >> 3;
+    spendSteps(steps - this.#byteSteps);
+    this.#byteSteps = steps;
+  }
+
   #next(): void {
     spendSteps(2);
-    this.#match(blanks);
+    this.#skip(blanks);
+    this.#countBytes();
     this.#start = this.#at;
     const first = this.#text[this.#at];
     const symbol = symbols[first ?? ''];
@@ -94,39 +121,67 @@ export class JsonDecoder {
     const text = this.#text;
     let value = '';
     this.#type = 'T_STRING';
-    for (this.#at++; text[this.#at] !== '"'; this.#at++) {
+    for (this.#at++; text[this.#at] !== '"'; this.#countBytes()) {
       const next = text[this.#at];
       if (next === undefined) {
         this.#type = 'unexpected end of string';
         this.#start = this.#at;
         return;
       }
-      value += next === '\\' ? this.#readEscape() : next;
+      value += next === '\\' ? this.#readEscapedPart() : this.#readPlainText();
       if (this.#type !== 'T_STRING') return;
     }
     this.#at++;
     this.#value = value;
   }
 
-  #readEscape(): string {
-    // Errors refer to the backslash.
-    this.#start = this.#at;
-    const letter = this.#text[++this.#at] ?? '';
-    if (letter !== 'u') {
-      const character = escapes[letter];
-      if (character === undefined) this.#type = 'invalid escape code';
-      return character ?? '';
+  #readPlainText(): string {
+    const start = this.#at;
+    this.#skip(plainText);
+    return this.#text.slice(start, this.#at);
+  }
+
+  /** Collects bytes, because it is slow to append to a string for each escape. */
+  #readEscapedPart(): string {
+    const text = this.#text;
+    const end = Math.min(text.length, this.#at + scriptLimits.jsonPartBytes);
+    let length = 0;
+    while (this.#at < end) {
+      const code = text.charCodeAt(this.#at);
+      if (code === quote) break;
+      if (code !== backslash) {
+        part[length++] = code;
+        this.#at++;
+        continue;
+      }
+      // Errors refer to the backslash.
+      this.#start = this.#at;
+      const byte = escapedBytes[text.charCodeAt(this.#at + 1)] ?? 0;
+      if (byte !== 0) {
+        part[length++] = byte;
+        this.#at += 2;
+        continue;
+      }
+      const bytes = this.#readUnicode();
+      if (bytes === '') break;
+      for (let at = 0; at < bytes.length; at++) part[length++] = bytes.charCodeAt(at);
     }
-    const units = /^[\da-f]{4}(?:(?<=d[89ab]..)\\ud[c-f][\da-f]{2})?/i.exec(
-      this.#text.slice(this.#at + 1, this.#at + 11),
-    )?.[0];
-    if (units === undefined) {
+    return part.toString('latin1', 0, length);
+  }
+
+  /** Returns an empty text for an invalid escape. */
+  #readUnicode(): string {
+    if (this.#text[this.#at + 1] !== 'u') {
+      this.#type = 'invalid escape code';
+      return '';
+    }
+    const code = readCodePoint(this.#text, this.#at);
+    if (code < 0) {
       this.#type = 'invalid unicode escape code';
       return '';
     }
-    this.#at += units.length;
-    const codes = units.split('\\u').map((unit) => Number.parseInt(unit, 16));
-    return Buffer.from(String.fromCharCode(...codes)).toString('latin1');
+    this.#at += code > 0xffff ? 12 : 6;
+    return encodeCodePoint(code);
   }
 
   /** Reads the value that begins with the current token. */

@@ -53,6 +53,17 @@ describe('Lua', () => {
     expect(drawAfter()).not.to.equal(drawAfter());
   });
 
+  it('decodes the escapes of short and long JSON', () => {
+    const escaped = String.raw`a\"\\\/\n\u0000\u007f\u0080\u07FF\u0800\uffff\ud83d\uDE00\udbff\udfff\ud800\u0041\udc00z`;
+    const bytes = Buffer.from(JSON.parse(`"${escaped}"`)).join();
+    for (const count of [1, 500]) {
+      const script = `local s = string.char(${bytes}):rep(${count})
+        return cjson.decode('"' .. ([[${escaped}]]):rep(${count}) .. '"') == s
+          and cjson.decode(cjson.encode(s)) == s`;
+      expect(makeEvaluator()(script)).to.equal(':1\r\n');
+    }
+  });
+
   for (const [script, text] of cases) {
     it(`runs ${script}`, () => {
       expect(makeEvaluator()(script)).to.equal(`$${text.length}\r\n${text}\r\n`);
