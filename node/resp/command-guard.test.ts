@@ -317,10 +317,19 @@ describe('users', () => {
           await client.expect(['MULTI'], '+OK\r\n');
           await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
           change(others);
-          expect(await runCommand(client, 'EXEC')).to.be.instanceOf(Error);
+          expect(String(await runCommand(client, 'EXEC'))).to.match(/^Error: EXECABORT/);
+          change([writer]);
+          await client.expect(['AUTH', 'writer', 'writer-secret'], '+OK\r\n');
           await admin.expect(['EXISTS', 'a'], ':0\r\n');
         });
       }
+
+      it('can discard a transaction in their former database', async () => {
+        await using served = await serveWriter();
+        await served.client.expect(['MULTI'], '+OK\r\n');
+        served.change(changes[2][1]);
+        await served.client.expect(['DISCARD'], '+OK\r\n');
+      });
 
       it("don't disturb the transactions of others", async () => {
         await using served = await serveWriter();

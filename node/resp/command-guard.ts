@@ -242,7 +242,7 @@ export class CommandGuard {
         this.#runner.replyWith((reply) => reply.bulks(['pong', message]));
       } else {
         this.#shown?.hide(start);
-        this.#runner.deny(problem ?? notPermitted);
+        this.#runner.deny(problem ?? notPermitted, reader.row());
       }
       return end;
     }

@@ -5,7 +5,9 @@
  */
 
 import { unreachable } from '@r-db/proto/unreachable.ts';
+import type { CommandRow } from '../engine/command-table/command-row.ts';
 import { commandNumber } from '../engine/redis-commands.ts';
+import { messages } from '../engine/reply-texts.ts';
 import { type ExecuteResult, ParkReason, Stop } from '../engine/types.ts';
 import type { Holder } from '../replication/batches.ts';
 import { type CommandPart, CommandReader } from './any/command-reader.ts';
@@ -356,13 +358,15 @@ export class CommandRunner {
   }
 
   /**
-   * Replies to a command that the client may not run. A transaction that contains it fails. The caller
-   * counts the command.
+   * Replies to a command that the client may not run. A transaction that contains it fails. As in Redis, EXEC still
+   * ends its transaction. The caller counts the command.
    */
-  deny(error: string): void {
-    this.#client.tracking?.skipCommand();
-    this.failTransaction();
-    this.replyWith((reply) => reply.error(error));
+  deny(error: string, row: CommandRow | undefined): void {
+    const isExec = row?.name === 'EXEC';
+    this.#client.tracking?.skipCommand(row);
+    if (isExec) this.endTransaction();
+    else this.failTransaction();
+    this.replyWith((reply) => reply.error(isExec ? messages.EXEC_BECAUSE.slice(1) + error : error));
   }
 
   /** Replies to a command that was skipped while it arrived. A transaction that contains it fails. */
@@ -386,6 +390,11 @@ export class CommandRunner {
   /** Called for each command that is refused before it runs. */
   failTransaction(): void {
     this.#context.engine.refuseCommand(this.#handle);
+  }
+
+  /** Drops the queued commands and the watched keys. */
+  endTransaction(): void {
+    this.#context.engine.refuseCommand(this.#handle, commandNumber('EXEC'));
   }
 
   /** Replies to a command that the runner doesn't get. The caller counts the command. */

@@ -22,6 +22,8 @@ export function findOtherDatabase(user: User, use: DatabaseUse): string | undefi
 }
 
 function databasesOf({ row, words, selected }: DatabaseUse): (number | undefined)[] {
+  // A client must leave its transaction before it can select its new database.
+  if (row.name === 'DISCARD') return [];
   if (row.name === 'SELECT') return [parseInteger(words[1])];
   if (row.name !== 'COPY') return [selected];
   const targets = words.filter((_, index) => index > 3 && word(words[index - 1]) === 'DB');

@@ -147,6 +147,11 @@ export class AnyRunner extends CommandRunner implements Replier {
     super.failTransaction();
   }
 
+  override endTransaction(): void {
+    this.#transactions.end();
+    super.endTransaction();
+  }
+
   replyNow(reply: string): void {
     const { silent } = this.#beginWaiting(1);
     this.blocked = undefined;
