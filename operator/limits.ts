@@ -79,6 +79,8 @@ export const limits = {
    * earlier, and an old password must not stay valid for long.
    */
   leavingPodSparedMs: 300_000,
+  /** Only copies wait this long for the room of a leaving pod that restarts. It may have to pull an image. */
+  leavingPodAwaitedMs: 300_000,
 
   /** Bounds of passwords, which are those of the nodes (node/access/limits.ts). */
   passwordBytesMax: 512,

@@ -86,6 +86,27 @@ describe('a new template while nodes leave', () => {
     expect(world.condition('Ready')?.message).to.contain('demo-3');
   });
 
+  for (const spec of [{}, { persistence }]) {
+    const volumes = 'persistence' in spec ? 'with volumes' : 'without volumes';
+    it(`waits some time for the room of a leaving pod that restarts, ${volumes}`, async () => {
+      await refuseScaleIn(spec, 250);
+      world.editSpec({ image });
+      for (let round = 0; listOutdated().includes('demo-2'); round++) {
+        expect(round).to.be.below(100);
+        world.kubernetes.act();
+        await world.reconcile();
+      }
+      world.kubernetes.broken.add('demo-2');
+      await world.settle();
+      expect(listOutdated()).to.deep.equal(['demo-3']);
+      expect(world.reasonOf('Ready')).to.equal('ReplacingNodes');
+      world.offsetMs += limits.leavingPodAwaitedMs;
+      await world.settle();
+      if ('persistence' in spec) expect(listOutdated()).to.deep.equal([]);
+      else expect(world.reasonOf('Ready')).to.equal('AwaitingDataLossAcceptance');
+    });
+  }
+
   it('is progressing until the last pod is ready and in sync', async () => {
     await refuseScaleIn({ replicationFactor: 2 }, 200);
     world.kubernetes.broken.add('demo-3');
@@ -122,6 +143,32 @@ describe('a new template while nodes leave', () => {
       await world.settle();
       await rollOut({ nodes: 2 });
       expect(countReplaced()).to.equal(2);
+    });
+  }
+});
+
+describe('a drain with one copy in a refused scale-in', () => {
+  for (const [nodes, ordinal] of [
+    [1, 1],
+    [2, 2],
+  ] as const) {
+    it(`moves the data of a leaving pod first, with nodes: ${nodes}`, async () => {
+      await using world = await World.start();
+      const readBudget = () => world.list(resourceTypes.PodDisruptionBudget)[0]?.spec;
+      for (let shard = 0; shard < 8; shard++) world.loads.set(shard, { bytes: 250 * 1024 ** 2 });
+      world.create({ nodes: 4, shards: 8 });
+      await world.settle();
+      world.editSpec({ nodes });
+      await world.settle();
+      expect(readBudget()?.['maxUnavailable']).to.equal(0);
+      world.kubernetes.cordonedHosts.add(`host-${ordinal}`);
+      await world.reconcile();
+      expect(world.reasonOf('Evictable')).to.equal('MovingData');
+      await world.settle();
+      expect(readBudget()).to.deep.nested.include({
+        maxUnavailable: 0,
+        'selector.matchExpressions[0].values': [`demo-${ordinal}`],
+      });
     });
   }
 });

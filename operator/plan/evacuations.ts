@@ -29,7 +29,7 @@ export function findEvacuations(context: Context): ReadonlySet<string> {
 
 /** Nodes that will end soon, because their hosts are prepared for a shutdown. */
 export function nodesOnCordonedHosts({ observed, hosts }: Context): ObservedNode[] {
-  return stayingNodes(observed).filter(
+  return observed.nodes.filter(
     ({ pod }) => hosts.get(pod?.spec?.nodeName ?? '')?.isCordoned === true,
   );
 }
@@ -47,7 +47,7 @@ function nodesAwayForLong(context: Context): string[] {
 }
 
 /** Returns undefined if the node is ready. A restarted operator doesn't know when a pod vanished. */
-function awaySinceMs(
+export function awaySinceMs(
   { cluster, tools, nowMs }: Context,
   { name, pod }: ObservedNode,
 ): number | undefined {

@@ -9,13 +9,14 @@
  */
 import { type NewCondition, namesText, newCondition, rangesText } from '../condition-format.ts';
 import { limits } from '../limits.ts';
-import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
+import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
 import { holdsCopy, holdsOnlyCopy } from './plan-replacement.ts';
 import { isReady } from './pod-health.ts';
+import { remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 import { wantedPlacement } from './wanted-placement.ts';
 
@@ -38,7 +39,7 @@ export function planEvictions(context: Context): Evictions {
   const hasOneCopy = observed.cluster.spec.replicationFactor === 1;
   // Data that fits nowhere else must not block `kubectl drain` forever.
   const canMove = wantedPlacement(context).stuckEvacuation === undefined;
-  return hasOneCopy && canMove && stayingNodes(observed).length > 1
+  return hasOneCopy && canMove && remainingNodes(observed).length > 1
     ? planEvictionsOfOnlyCopies(context)
     : planEvictionsOfCopies(observed, resolved);
 }
