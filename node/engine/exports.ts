@@ -210,7 +210,7 @@ export interface EngineInstance {
   readonly thread: number;
 }
 
-/** Registers of a thread (u32), in the order of `Thread` in assembly/arena-layout.ts. */
+/** Registers of a thread (u32), in the order of `Thread` in assembly/thread-state.ts. */
 export const Register = {
   work: 0,
   consumed: 1,
