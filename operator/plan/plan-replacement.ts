@@ -133,7 +133,7 @@ interface Rollout {
 }
 
 /**
- * All pods can start with a wrong template, as after a hibernation. Then their copies never get in sync, but the volumes
+ * Several pods can start with a wrong template, as after a hibernation. Then their copies never get in sync, but the volumes
  * have the data. New pods may need these volumes to become ready, so it is enough that their processes have started.
  */
 function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rollout) {
@@ -142,8 +142,12 @@ function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rol
   const hasStarted = ({ pod, lease }: ObservedNode): boolean =>
     pod !== undefined && lease?.content?.podUid === pod.metadata.uid;
   const affected = outdated.filter((node) => !node.isLeaving || isStranded(node));
-  if (!affected.every(isStranded) || !fresh.every(hasStarted)) return undefined;
-  return affected.find(({ name }) => !isSpare(observed, name));
+  if (!fresh.every(hasStarted)) return undefined;
+  // While old pods serve, one that has started can still become ready by itself.
+  const stranded = affected.every(isStranded)
+    ? affected
+    : affected.filter((node) => isStranded(node) && !hasStarted(node));
+  return stranded.find(({ name }) => !isSpare(observed, name));
 }
 
 function keepsVolume(observed: Observed, node: ObservedNode, template: PodTemplate): boolean {

@@ -1,0 +1,33 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { containerImage } from '../plan/node-image.ts';
+import { World } from '../testing/world.ts';
+
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+
+describe('pods with volumes that have restarted with a wrong image', () => {
+  for (const replicationFactor of [1, 2, 3]) {
+    for (const image of ['r-db:old', 'r-db:new']) {
+      it(`get ${image} while another pod serves, with replicationFactor ${replicationFactor}`, async () => {
+        await using world = await World.start();
+        const pods = () => world.list(resourceTypes.Pod);
+        world.create({ replicationFactor, persistence, image: 'r-db:old' });
+        await world.settle();
+        world.kubernetes.brokenImages.add('r-db:typo');
+        world.editSpec({ image: 'r-db:typo' });
+        await world.settle(60);
+        for (const { metadata } of pods().filter(({ metadata }) => metadata.name !== 'demo-0')) {
+          world.tools.history.recordEndedPod(metadata.uid ?? '');
+          world.kubernetes.removePod(metadata.name);
+        }
+        await world.settle(60);
+        world.editSpec({ image });
+        await world.settle(120);
+        expect(pods().map(({ spec }) => containerImage(spec))).to.deep.equal([image, image, image]);
+        expect(world.reasonOf('Ready')).to.equal('Ready');
+        expect(world.kubernetes.copies.losses).to.deep.equal([]);
+      });
+    }
+  }
+});
