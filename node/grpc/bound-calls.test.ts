@@ -26,7 +26,7 @@ describe('a request in frames of one byte', () => {
       sendStatus: () => {},
     } as never;
     const memory = new CallMemory({ bytesMax: 2 ** 20, monotonicMs: () => 0 });
-    boundCall(call, memory, 2 ** 20);
+    boundCall(call, memory, { messageBytesMax: 2 ** 20, requestStream: false });
     const before = memory.bytes;
     stream[state]();
     await nextTurn();

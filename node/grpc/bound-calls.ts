@@ -72,7 +72,11 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
  * Must be called for each new call before anything else uses it. Throws if the private fields of
  * grpc-js have changed, because a node must not run without this bound.
  */
-export function boundCall(call: Call, memory: CallMemory, messageBytesMax: number): CallRefusal {
+export function boundCall(
+  call: Call,
+  memory: CallMemory,
+  { messageBytesMax, requestStream }: { messageBytesMax: number; requestStream: boolean },
+): CallRefusal {
   const { stream, metadata, decoder } = insideOf(call);
   const refusal = new CallRefusal(call, stream);
   widenWindow(stream.session);
@@ -116,11 +120,11 @@ export function boundCall(call: Call, memory: CallMemory, messageBytesMax: numbe
   });
   const send = call.sendMessage.bind(call);
   call.sendMessage = (message, sent) => {
-    // In a stream, each request has one answer. Other requests are released when their call ends.
-    share.release(requests.removeOldest());
+    // In a stream, a request is held until its answer is sent. Others are held until their call ends.
+    const requestBytes = requestStream ? requests.removeOldest() : 0;
     const before = stream.writableLength;
     send(message, () => {
-      share.release(bytes);
+      share.release(requestBytes + bytes);
       sent();
     });
     const bytes = Math.max(0, stream.writableLength - before);

@@ -154,7 +154,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
         }
         const isStranger = options.users.isRequired && !needsLogin;
         reportTooLarge(call);
-        const refusal = boundCall(call, isStranger ? strangers : memory, messageBytesMax);
+        const refusal = boundCall(call, isStranger ? strangers : memory, {
+          messageBytesMax,
+          requestStream,
+        });
         const paced = paceCall(call, options.time);
         return requestStream ? refusal.countAnswers(paced) : paced;
       },

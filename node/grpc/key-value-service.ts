@@ -107,9 +107,10 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
   const { closing, clock } = context;
   const user = userOf(context, call);
   const requests = (call as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
-  while (!closing.aborted) {
+  // A waiting function keeps its old variables. So each batch has its own, or idle streams would hold uncounted memory.
+  async function answerNextBatch(): Promise<boolean> {
     const next = await readUnlessAborted(requests, closing);
-    if (next === undefined || next.done) break;
+    if (next === undefined || next.done) return false;
     const { tag, batch, timeoutMs } = decodeRequest(next.value, decodeStreamRequest);
     const patience = {
       deadlineMs: clock.monotonicMs() + (timeoutMs ?? parkMsMax),
@@ -120,9 +121,11 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
       batch === undefined
         ? operationError('INVALID', 'batch must be set')
         : await runEncodedBatch(context, batch, patience);
-    if (!(await writeMessage(call, encodeStreamAnswer(answer, tag)))) return;
+    return writeMessage(call, encodeStreamAnswer(answer, tag));
   }
-  call.end();
+  let isOpen = true;
+  while (isOpen && !closing.aborted) isOpen = await answerNextBatch();
+  if (!call.cancelled) call.end();
 }
 
 /** Returns undefined if the signal aborts first. */

@@ -46,7 +46,8 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
     const shard = shards[place] ?? 0;
     let resumed = token?.shard === shard ? token : undefined;
     let cursor = resumed?.cursor ?? 0n;
-    do {
+    // This function ends before the client reads, which frees the entries that the page leaves out.
+    const sendPage = async (): Promise<boolean> => {
       const { generation, result } = await readScanPage(context, {
         shard,
         cursor,
@@ -60,7 +61,7 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
       const known = context.engine.shardNumbers();
       if (request.shards.length === 0) shards = [...new Set([...shards, ...known])];
       const next = nextToken(shards, { place, cursor, generation });
-      const matching = await matchingEntries(result.entries, options.match, { time, isGone });
+      const matching = await matchPage(context, result, options, isGone);
       // Rights can change during a call.
       const user = requireDatabase(context, call);
       const entries = user.hasAllKeys
@@ -73,10 +74,32 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
         shard,
         shardsTotal: known.length,
       };
-      if (!(await writeMessage(call, page))) return;
+      return writeMessage(call, page);
+    };
+    do {
+      if (!(await sendPage())) return;
       if (request.limit > 0n && returned >= request.limit) return;
       if (time.isOver) await time.nextTurn();
     } while (cursor !== 0n);
+  }
+}
+
+/** A slow pattern holds its page for many turns, so the page counts as memory of calls meanwhile. */
+async function matchPage(
+  { memory, time }: GrpcContext,
+  { entries }: ScanResult,
+  { match }: ScanOptions,
+  isGone: () => boolean,
+): Promise<ScanResult['entries']> {
+  if (!entries.some(({ undecided }) => undecided)) return entries;
+  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+  memory.countRead(bytes);
+  try {
+    if (memory.hasRoom) return await matchingEntries(entries, match, { time, isGone });
+    const message = 'the memory for gRPC calls has no room for this page, try again later';
+    throw new CallError(operationError('OVERLOADED', message, { retryAfterMs }));
+  } finally {
+    memory.releaseRead(bytes);
   }
 }
 

@@ -28,32 +28,37 @@ describe('an open stream of batches', () => {
     expect(ended).to.equal(100);
   });
 
-  it('keeps no requests that it has answered', async () => {
+  it('keeps no requests that it has answered, and no answers', async () => {
     const kept = Promise.withResolvers<number>();
     const context = {
       users: { isRequired: false },
       closing: new AbortController().signal,
       clock: { monotonicMs: () => 0 },
     };
+    const sent: WeakRef<Uint8Array>[] = [];
     const call = {
-      write: (_answer: unknown, onSent: () => void) => onSent(),
+      write: (answer: Uint8Array, onSent: () => void) => {
+        sent.push(new WeakRef(answer));
+        onSent();
+      },
       once: () => {},
       off: () => {},
       end: () => {},
-      async *[Symbol.asyncIterator]() {
-        const sent: WeakRef<Uint8Array>[] = [];
-        while (sent.length < 100) {
-          const request = Buffer.alloc(0);
-          sent.push(new WeakRef(request));
-          yield request;
-        }
-        await nextTurn();
-        collectGarbage();
-        kept.resolve(sent.filter((request) => request.deref() !== undefined).length);
-      },
+      [Symbol.asyncIterator]: () => ({
+        next: async () => {
+          if (sent.length < 200) {
+            const request = Buffer.alloc(0);
+            sent.push(new WeakRef(request));
+            return { value: request };
+          }
+          await nextTurn();
+          collectGarbage();
+          kept.resolve(sent.filter((request) => request.deref() !== undefined).length);
+          return { done: true };
+        },
+      }),
     };
     keyValueService(context as never, kept.reject)['stream']?.(call as never, () => {});
-    // The variables of the loops can still refer to the last ones.
-    expect(await kept.promise).to.be.below(10);
+    expect(await kept.promise).to.equal(0);
   });
 });

@@ -30,6 +30,8 @@ const bodies = {
   Scan: frameOf(ScanRequest.encode(ScanRequest.fromPartial({})).finish()),
   Stream: Buffer.concat(Array(answers).fill(frameOf(StreamRequest.encode(get).finish()))),
 };
+/** A request that has only an unknown field of 64 KiB. */
+const paddedFrame = Buffer.concat([Buffer.from('00000100047a808004', 'hex'), Buffer.alloc(65_536)]);
 
 describe('a gRPC client that reads nothing', () => {
   for (const [method, body] of Object.entries(bodies)) {
@@ -50,6 +52,24 @@ describe('a gRPC client that reads nothing', () => {
       session.settings({ initialWindowSize: 65_535 });
       const [trailers] = await once(stream.resume(), 'trailers');
       expect([trailers['grpc-status'], engine.reads]).to.deep.equal(['0', answers]);
+    });
+
+    it(`still pays for its request of ${method}`, async () => {
+      const engine = new MemoryEngine({ shards: answers });
+      engine.leadAll();
+      await using harness = await startGrpcHarness(engine.asEngine());
+      // A scan keeps its request after its first pages, too.
+      const session = connect(`http://${harness.address}`, {
+        settings: { initialWindowSize: method === 'Scan' ? 100 : 0 },
+      });
+      using _closed = { [Symbol.dispose]: () => session.destroy() };
+      const stream = session.request({
+        ...{ ':method': 'POST', ':path': `/rdb.v1.KeyValue/${method}` },
+        'content-type': 'application/grpc',
+      });
+      await once(stream.end(paddedFrame), 'response');
+      for (let turn = 0; turn < 3; turn++) await new Promise((done) => session.ping(done));
+      expect(harness.server.callBytes()).to.be.above(paddedFrame.length);
     });
   }
 });
