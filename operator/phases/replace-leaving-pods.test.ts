@@ -2,8 +2,10 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
+import { observeCluster } from '../observe-cluster.ts';
 import { containerImage } from '../plan/node-image.ts';
 import { isReady } from '../plan/pod-health.ts';
+import { ledShards } from '../plan/serving-copies.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
 
@@ -40,10 +42,12 @@ describe('a new template while nodes leave', () => {
       expect(round).to.be.below(150);
       version = world.api.objects.version;
       const before = listPods();
+      const observed = await observeCluster(world.view, world.cluster);
       await world.reconcile();
       // The watch of a real operator shows that the process of a deleted pod has ended.
       for (const { name, uid = '' } of before.map(({ metadata }) => metadata)) {
         if (world.find(resourceTypes.Pod, name) !== undefined) continue;
+        expect(ledShards(observed).size, `led before ${name} ends`).to.equal(observed.shardCount);
         world.tools.history.recordEndedPod(uid);
       }
       if (round > 0 && listOutdated().length > 0) {

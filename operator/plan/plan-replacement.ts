@@ -121,9 +121,21 @@ export function replaceOnlyCopy(
   node: ObservedNode,
   { template, outdated }: { readonly template: PodTemplate; readonly outdated: readonly string[] },
 ): Replacement {
-  return keepsVolume(observed, node, template)
+  if (!keepsVolume(observed, node, template)) return { kind: 'ask', outdated, why: 'OneCopy' };
+  const underReplicated = isReady(node.pod) ? findLoadingShards(observed, outdated) : [];
+  return underReplicated.length === 0
     ? { kind: 'replace', node, outdated, isOnlyStored: true }
-    : { kind: 'ask', outdated, why: 'OneCopy' };
+    : { kind: 'wait', outdated, underReplicated };
+}
+
+/** A replaced pod is ready before it has loaded its only copies. These shards have no leader until then. */
+function findLoadingShards(observed: Observed, outdated: readonly string[]): number[] {
+  const copies = copiesOf(observed);
+  return [...observed.shards].flatMap(([shard, { content }]) => {
+    const holder = content?.recoverFrom ?? content?.inSync[0];
+    const isReplaced = holder !== undefined && !outdated.includes(holder.node);
+    return isReplaced && copies(shard).leader === undefined ? [shard] : [];
+  });
 }
 
 interface Rollout {
