@@ -55,6 +55,9 @@ describe('a new template while nodes leave', () => {
         expect(world.condition('Progressing')?.status).to.equal('True');
         expect(world.cluster.status?.image).not.to.equal(image);
       }
+      if (world.cluster.spec.replicationFactor === 1) {
+        expect(world.condition('Progressing')?.message).not.to.contain('lower replicationFactor');
+      }
       world.kubernetes.act();
     }
     expect(listOutdated()).to.deep.equal([]);

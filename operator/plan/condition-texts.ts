@@ -129,9 +129,10 @@ export function replacementText(context: Context): string {
       ? ''
       : `; waiting until all copies of shards ${rangesText(underReplicated)} are in sync`;
   const lacksRoom = waits !== '' && context.findings.placement?.problems[0] !== undefined;
-  const advice = lacksRoom
-    ? '. If they have no room, lower replicationFactor until the pods are replaced'
-    : '';
+  const advice =
+    lacksRoom && context.cluster.spec.replicationFactor > 1
+      ? '. If they have no room, lower replicationFactor until the pods are replaced'
+      : '';
   return `Nodes to replace: ${namesText(outdated)}${waits}${advice}`;
 }
 
