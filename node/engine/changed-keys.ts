@@ -2,6 +2,7 @@
  * Reads the names of changed keys from the arena, for clients that cache values. assembly/twin/changed-keys.ts writes
  * them while anybody listens.
  */
+import { unitBytes } from './exports.ts';
 import { engineLimits } from './limits.ts';
 import { controlBlock } from './serving.ts';
 import { addressOfWord, keyRingsAddress } from './shared-words.ts';
@@ -14,8 +15,6 @@ const firstRing = keyRingsAddress >> 2;
 const ringWords = 4;
 const ringField = { unit: 0, begun: 1, end: 2, lost: 3 } as const;
 const jump = 0xffff_ffff;
-/** A ring begins at a multiple of this number of bytes. */
-const unitBytes = 4096;
 /** The first shard and the size of a shard (assembly/arena-layout.ts), in words. The first word is the leadership. */
 const firstShard = 65_536 >> 2;
 const shardWords = 512 >> 2;

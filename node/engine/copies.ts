@@ -10,6 +10,7 @@ import {
   type EngineInstance,
   Exchange,
   exchangeRegisterCount,
+  unitBytes,
 } from './exports.ts';
 import { engineLimits } from './limits.ts';
 import type { CutInstalled, Gathered, SealedBatch, SnapshotCut } from './types.ts';
@@ -34,7 +35,6 @@ const effectBytesMin = 10;
 const effectCostBytes = 56;
 /** Allocations are rounded up by at most an eighth, and long values to a whole unit. */
 const roundingShare = 1 / 8;
-const unitBytes = 4096;
 
 /** The report of a thread's calls. The fields are views of the arena. */
 export class Report implements Gathered {

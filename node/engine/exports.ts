@@ -210,6 +210,9 @@ export interface EngineInstance {
   readonly thread: number;
 }
 
+/** The unit of the allocator: `UNIT_BYTES` in assembly/arena-layout.ts. */
+export const unitBytes = 4096;
+
 /** Registers of a thread (u32), in the order of `Thread` in assembly/thread-state.ts. */
 export const Register = {
   work: 0,

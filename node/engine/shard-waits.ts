@@ -1,6 +1,6 @@
 /** Waits until a shard can serve commands that parked. */
 import type { AwaitedRoom } from './eviction-functions.ts';
-import type { EngineExports } from './exports.ts';
+import { type EngineExports, unitBytes } from './exports.ts';
 import { controlBlock } from './serving.ts';
 
 /**
@@ -8,9 +8,6 @@ import { controlBlock } from './serving.ts';
  * microseconds.
  */
 const drainWaitMs = 1;
-
-/** `UNIT_BYTES` of the allocator. */
-const unitBytes = 4096;
 
 /** What a parked caller waits for. */
 interface Parked {

@@ -310,8 +310,7 @@ export const serverLimits = {
   shortagePatiencePromises: 3,
   /**
    * The same in milliseconds while the leader still gets promises, or its own thread is stalled. It covers the
-   * time until a slow disk counts as broken. Longer: clients time out first. It must not exceed
-   * `roomPatienceMs`, or commands without room retry without a pause.
+   * time until a slow disk counts as broken. Longer: clients time out first.
    */
   slowShardPatienceMs: 8_000,
   /**
@@ -470,4 +469,8 @@ assertRelation(
 assertRelation(
   serverLimits.longValuePieceBytes <= serverLimits.outboxBytes,
   'a piece of a long value is no larger than an outbox',
+);
+assertRelation(
+  serverLimits.slowShardPatienceMs <= serverLimits.roomPatienceMs,
+  'a command gets no more time after its wait for room, because it would retry without a pause',
 );
