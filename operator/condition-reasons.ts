@@ -325,6 +325,13 @@ export const reasons = {
       meaning: 'Hosts do not answer, and Kubernetes does not start their pods on other hosts.',
       action: 'Start the host again. If it is certainly off, set the taint that the message shows.',
     },
+    DiskFailing: {
+      status: true,
+      meaning:
+        'The volume of a node is full, hangs or is too slow. Other nodes lead its shards, and it returns by itself. Shards without another copy refuse writes.',
+      action:
+        'Raise persistence.volumeClaim.size if the volume is full. The log of the pod has the reason.',
+    },
     NodesUnhealthy: {
       status: true,
       meaning: 'Pods fail, do not start, reach no leader, or have not been ready for a minute.',
@@ -336,13 +343,6 @@ export const reasons = {
         'Nodes serve clients, but could not use the API server for a minute. Writes stop if a pod ends, so the operator replaces no other pod.',
       action:
         'Read the log of the pod. Allow connections to the API server, or wait for new tokens if the ServiceAccount was deleted.',
-    },
-    DiskFailing: {
-      status: true,
-      meaning:
-        'The volume of a node is full, hangs or is too slow. Other nodes lead its shards, and it returns by itself. Shards without another copy refuse writes.',
-      action:
-        'Raise persistence.volumeClaim.size if the volume is full. The log of the pod has the reason.',
     },
     ClaimsDeleted: {
       status: true,

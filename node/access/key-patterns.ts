@@ -10,7 +10,7 @@ export class KeyPatterns {
   }
 
   matches(key: Uint8Array): boolean {
-    // It can have the data of any user, and its name would only match by chance.
+    // A temporary key can have the data of any user, and its name would only match by chance.
     if (isTemporaryKey(key)) return false;
     return this.#patterns.some((pattern) => pattern.matches(key));
   }

@@ -94,7 +94,7 @@ export function planReplacement(
   );
   if (idle !== undefined) return { kind: 'replace', node: idle, outdated: names };
   const staying = candidates.filter(({ isLeaving }) => !isLeaving);
-  // The highest ordinal goes as soon as it is empty. Until then, the others can use its room.
+  // Leaving pods go from low to high ordinals. The highest is removed once it is empty, and its room is then lost.
   const queue = staying.length > 0 ? inOrder(observed, staying) : candidates;
   const empty = queue.find((node) => !isNodeNeeded(observed, node));
   if (empty !== undefined) return { kind: 'replace', node: empty, outdated: names };
