@@ -17,11 +17,9 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import asc from 'assemblyscript/asc';
 import { type BuildVariant, breakableSource, constantsSource } from './constants.ts';
 import { assertModuleShape } from './module-shape.ts';
 import { engineFile, isCurrent } from './source-time.ts';
-import { WideAddresses } from './wide-addresses.ts';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const assembly = join(here, 'assembly');
@@ -41,6 +39,9 @@ export interface CompileOptions {
 
 /** Compiles a variant in memory. Throws the messages of the compiler. */
 export async function compileEngine(options: CompileOptions = {}): Promise<Uint8Array> {
+  // The compiler needs seconds to load, and most users of this file find a current module.
+  const { default: asc } = await import('assemblyscript/asc');
+  const { WideAddresses } = await import('./wide-addresses.ts');
   const constants = constantsSource(options.variant);
   let binary: Uint8Array | undefined;
   const result = await asc.main(
