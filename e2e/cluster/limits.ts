@@ -17,8 +17,14 @@ export const processEndMs = 5_000;
 /** A server that exits gives the reason in its last lines. */
 export const shownLogLinesMax = 10;
 
-/** Interval between two checks of a condition that has no event. */
+/** Shortest pause between two checks of a condition that has no event. */
 export const pollMs = 50;
+
+/** The pause grows by this multiple of the check's duration. So checks take a fifth of the time. */
+export const pauseFactor = 4;
+
+/** Longest pause. A longer one would delay the tests more than their checks do. */
+export const pollMsMax = 1_000;
 
 /**
  * Output of a tool that a caller may need completely. More output means that the tool is out of

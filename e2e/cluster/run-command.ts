@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandFailed } from './errors.ts';
-import { outputBytesMax, pollMs } from './limits.ts';
+import { outputBytesMax, pauseFactor, pollMs, pollMsMax } from './limits.ts';
 
 export interface RunOptions {
   readonly input?: string | Uint8Array;
@@ -71,7 +72,8 @@ export function runInTerminal(
 
 /**
  * Checks `condition` repeatedly until it returns true. A text explains what is missing. Throws an
- * error with that text at the deadline.
+ * error with that text at the deadline. A slow check gets a longer pause, so that it leaves the
+ * processors to the work that it awaits.
  */
 export async function waitUntil(
   what: string,
@@ -80,13 +82,14 @@ export async function waitUntil(
 ): Promise<void> {
   const end = performance.now() + deadlineMs;
   for (;;) {
+    const begin = performance.now();
     const holds = await condition();
     if (holds === true) return;
     if (performance.now() > end) {
       const missing = typeof holds === 'string' ? ` (${holds})` : '';
       throw new Error(`${what}: not within ${deadlineMs / 1000} s${missing}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(Math.min(pollMs + pauseFactor * (performance.now() - begin), pollMsMax));
   }
 }
 

@@ -2,9 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { anyPort, ports } from '@r-db/operator/object-names.ts';
 import { waitUntil } from '../cluster/run-command.ts';
+import { readObject } from '../support/api-server.ts';
 import { nodeAddresses, nodePods } from '../support/demo.ts';
 import type { FaultCluster } from '../support/fault-scenario.ts';
-import { type Condition, getJson, kubectl } from '../support/kubectl.ts';
+import { type Condition, kubectl } from '../support/kubectl.ts';
 import { operatorLabels, operatorNamespace } from '../support/operator.ts';
 import { type Pod, processOf, signalPod } from '../support/pods.ts';
 import { incarnationsOf, nodeOf, shardsOf } from '../support/shards.ts';
@@ -208,7 +209,7 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
       return !leader || inSync.filter((one) => running.has(one)).length !== replicationFactor;
     });
     if (lacking !== undefined) return `shard ${lacking.shard} has ${lacking.inSync.join()}`;
-    const { metadata, status } = await getJson<Status>('rdb', '-n', namespace, name);
+    const { metadata, status } = await readObject<Status>('RDbCluster', { namespace, name });
     if (status.observedGeneration !== metadata.generation) return 'the status is old';
     const unfinished = status.conditions.find(({ type, status: value }) => {
       return (type === 'Ready' && value !== 'True') || (type === 'Progressing' && value === 'True');

@@ -2,8 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
+import { listObjects } from './api-server.ts';
 import { testEnvironment } from './environment.ts';
-import { apply, deleteNamespace, getItems, makeNamespace, wait } from './kubectl.ts';
+import { apply, deleteNamespace, makeNamespace, wait } from './kubectl.ts';
 import { requireOperator } from './operator.ts';
 import type { Pod } from './pods.ts';
 
@@ -65,8 +66,8 @@ export async function waitUntilStable(
 
 /** Returns the pods of a cluster's nodes in the order of their ordinals. */
 export async function nodePods(namespace: string, cluster: string): Promise<readonly Pod[]> {
-  const labels = `rdb.dev/cluster=${cluster},app.kubernetes.io/component=node`;
-  const pods = await getItems<Pod>('pods', '-n', namespace, '-l', labels);
+  const labelSelector = `rdb.dev/cluster=${cluster},app.kubernetes.io/component=node`;
+  const pods = await listObjects<Pod>('Pod', { namespace, labelSelector });
   return pods.sort((left, right) => left.metadata.name.localeCompare(right.metadata.name));
 }
 

@@ -62,8 +62,6 @@ interface Strike {
 
 /** Time until all replicas are in sync again: the restart of a pod, and its catch-up. */
 const wholeMs = 90_000;
-/** Interval between requests to the API server, which has other work. */
-const askMs = 300;
 /** Time without a fault before a strike and after its end. */
 const calmMs = 1_000;
 
@@ -175,7 +173,7 @@ export class FaultScenario {
     const old = new Set(
       before.flatMap(({ inSync }) => inSync.filter((each) => nodes.includes(nodeOf(each)))),
     );
-    await untilAsked('other nodes lead the shards', async () =>
+    await waitUntil('other nodes lead the shards', wholeMs, async () =>
       (await this.shards()).every(
         ({ leader, inSync }) => leader !== undefined && !inSync.some((each) => old.has(each)),
       ),
@@ -259,7 +257,7 @@ function cutAt(history: readonly Operation[], atNs: bigint): readonly Operation[
 export async function waitUntilInSync(cluster: FaultCluster): Promise<readonly Shard[]> {
   const { namespace, name, nodes, shards, replicationFactor } = cluster;
   let found: readonly Shard[] = [];
-  await untilAsked('all replicas are in sync', async () => {
+  await waitUntil('all replicas are in sync', wholeMs, async () => {
     const living = await incarnationsOf(namespace, name);
     found = await shardsOf(namespace, name);
     return (
@@ -278,20 +276,11 @@ export async function waitUntilInSync(cluster: FaultCluster): Promise<readonly S
 
 /** Resolves when the first node of each assignment leads. Then no hand-over is due soon. */
 export async function waitUntilLeadersReturn(cluster: FaultCluster): Promise<void> {
-  await untilAsked('every shard is led by the first of its assignment', async () =>
+  await waitUntil('every shard is led by the first of its assignment', wholeMs, async () =>
     (await waitUntilInSync(cluster)).every(
       ({ leader, assignment }) => nodeOf(leader) === assignment[0],
     ),
   );
-}
-
-/** Like `until`, but with longer intervals, because requests disturb the measured machine. */
-async function untilAsked(what: string, condition: () => Promise<boolean>): Promise<void> {
-  await waitUntil(what, wholeMs, async () => {
-    if (await condition()) return true;
-    await sleep(askMs);
-    return false;
-  });
 }
 
 function figuresOf(

@@ -1,8 +1,9 @@
 /** Installs the operator once for all tests, like a user: `helm install rdb charts/rdb`. */
 import { join } from 'node:path';
 import { productName } from '../image/product.ts';
+import { listObjects } from './api-server.ts';
 import { testEnvironment } from './environment.ts';
-import { getItems, helm, makeNamespace } from './kubectl.ts';
+import { helm, makeNamespace } from './kubectl.ts';
 import type { Pod } from './pods.ts';
 
 export const operatorNamespace = 'rdb-system';
@@ -21,7 +22,8 @@ export function requireOperator(): Promise<void> {
 
 /** Returns the pods of the operator, without those that are ending. */
 export async function operatorPods(): Promise<readonly Pod[]> {
-  const pods = await getItems<Pod>('pods', '-n', operatorNamespace, '-l', operatorLabels);
+  const selection = { namespace: operatorNamespace, labelSelector: operatorLabels };
+  const pods = await listObjects<Pod>('Pod', selection);
   return pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
 }
 

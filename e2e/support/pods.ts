@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cgroupRoot, cgroupVersion, findCgroups } from '../cluster/cgroups.ts';
 import { hosts } from '../cluster/layout.ts';
-import { getJson } from './kubectl.ts';
+import { readObject } from './api-server.ts';
 
 export interface Pod {
   readonly metadata: {
@@ -73,7 +73,7 @@ export function scriptPod(options: {
 }
 
 export async function getPod(namespace: string, name: string): Promise<Pod> {
-  return await getJson<Pod>('pod', '-n', namespace, name);
+  return await readObject<Pod>('Pod', { namespace, name });
 }
 
 /** Returns the process ID, on this machine, of the first process of a pod's container. */

@@ -11,7 +11,7 @@ import {
   policyRules,
 } from '../cluster/policies.ts';
 import { runCommand, tryCommand } from '../cluster/run-command.ts';
-import { getItems } from './kubectl.ts';
+import { listObjects } from './api-server.ts';
 
 const lookAgainMs = 500;
 
@@ -36,9 +36,9 @@ export class PolicyEngine implements AsyncDisposable {
   /** Reads the cluster, and changes the rules of the hosts that need it. */
   async apply(): Promise<void> {
     const [policies, pods, namespaces] = await Promise.all([
-      getItems<NetworkPolicy>('networkpolicies', '--all-namespaces'),
-      getItems<PolicyPod>('pods', '--all-namespaces'),
-      getItems<PolicyNamespace>('namespaces'),
+      listObjects<NetworkPolicy>('NetworkPolicy'),
+      listObjects<PolicyPod>('Pod'),
+      listObjects<PolicyNamespace>('Namespace'),
     ]);
     for (const host of hosts) {
       const input = policyRules(host, { policies, pods, namespaces });

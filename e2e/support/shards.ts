@@ -1,10 +1,8 @@
 /** Reads the leaders and the in-sync sets of all shards from their Leases. */
 
-import { kubeconfigConnection } from '@r-db/kubernetes/kubeconfig.ts';
-import { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { type KubernetesObject, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { annotationNames } from '@r-db/proto/leases.ts';
-import { testEnvironment } from './environment.ts';
+import { apiServer, listObjects } from './api-server.ts';
 
 export interface Shard {
   readonly shard: number;
@@ -24,11 +22,7 @@ interface Lease extends KubernetesObject {
   readonly spec?: { readonly holderIdentity?: string; readonly leaseTransitions?: number };
 }
 
-let client: KubernetesClient | undefined;
-
-/**
- * Uses one direct request, because kubectl takes 0.1 s of processor time on the measured machine.
- */
+/** Returns the shards in the order of their numbers. */
 export async function shardsOf(namespace: string, cluster: string): Promise<readonly Shard[]> {
   return (await leases(namespace, cluster, 'Shard'))
     .map(({ metadata, spec }): Shard => {
@@ -70,19 +64,13 @@ export async function readFirstShard(
   cluster: string,
   timeoutMs: number,
 ): Promise<void> {
-  await api().get(resourceTypes.Lease, { namespace, name: `${cluster}-shard-0` }, { timeoutMs });
+  const name = `${cluster}-shard-0`;
+  await apiServer().get(resourceTypes.Lease, { namespace, name }, { timeoutMs });
 }
 
 async function leases(namespace: string, cluster: string, kind: string): Promise<readonly Lease[]> {
   const labelSelector = `rdb.dev/cluster=${cluster},rdb.dev/kind=${kind}`;
-  return (await api().list<Lease>(resourceTypes.Lease, { namespace, labelSelector })).items;
-}
-
-function api(): KubernetesClient {
-  client ??= new KubernetesClient({
-    connection: kubeconfigConnection(testEnvironment().kubeconfig),
-  });
-  return client;
+  return await listObjects<Lease>('Lease', { namespace, labelSelector });
 }
 
 function listOf(text: string | undefined): readonly string[] {

@@ -7,6 +7,7 @@ import { after, afterEach, before, describe, it } from 'mocha';
 import { cut, heal } from '../cluster/faults.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { respConnect } from '../history/resp-store.ts';
+import { readObject } from '../support/api-server.ts';
 import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
 import { Filler } from '../support/filler.ts';
 import {
@@ -14,7 +15,6 @@ import {
   type Condition,
   deleteNamespace,
   getItems,
-  getJson,
   kubectl,
   makeNamespace,
   tryKubectl,
@@ -54,13 +54,13 @@ describe('administrators', function administrators() {
     await makeNamespace(namespace);
   });
   afterEach(async () => {
-    for (const host of ['n1', 'n2', 'n3']) await kubectl('uncordon', host);
+    await kubectl('uncordon', 'n1', 'n2', 'n3');
     await kubectl('delete', 'rdb', '--all', ...inNamespace, '--timeout=60s');
   });
   after(() => deleteNamespace(namespace));
 
   async function status(name: string): Promise<Status> {
-    return (await getJson<{ status?: Status }>('rdb', name, ...inNamespace)).status ?? {};
+    return (await readObject<{ status?: Status }>('RDbCluster', { namespace, name })).status ?? {};
   }
 
   /** Waits until the condition has the reason, and returns its message. */
@@ -204,7 +204,7 @@ describe('administrators', function administrators() {
     await patch('drained', { minInSyncReplicas: 1 });
     const drained = await tryKubectl([...words, ...flags, '--timeout=60s']);
     expect(drained.code, drained.stderr).to.equal(0);
-    for (const host of ['n1', 'n2', 'n3']) await kubectl('uncordon', host);
+    await kubectl('uncordon', 'n1', 'n2', 'n3');
     await ready('drained');
   });
 

@@ -4,8 +4,9 @@ import { expect } from 'chai';
 import { Cluster } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
+import { readObject } from '../support/api-server.ts';
 import { makeCluster, nodeHost } from '../support/demo.ts';
-import { apply, deleteNamespace, getJson, kubectl, makeNamespace } from '../support/kubectl.ts';
+import { apply, deleteNamespace, kubectl, makeNamespace } from '../support/kubectl.ts';
 import { MetricsApi } from '../support/metrics-api.ts';
 import { requireOperator } from '../support/operator.ts';
 import { Traffic } from '../support/traffic.ts';
@@ -40,7 +41,7 @@ describe('autoscaling', function autoscaling() {
   });
   after(() => deleteNamespace(namespace));
 
-  const read = (name: string) => getJson<Scaled>('rdb', '-n', namespace, name);
+  const read = (name: string) => readObject<Scaled>('RDbCluster', { namespace, name });
   const waitForNodes = (name: string, nodes: number) =>
     waitUntil(`${name} has ${nodes} nodes`, scaledMs, async () => {
       const { status } = await read(name);

@@ -6,10 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
+import { readObject } from '../support/api-server.ts';
 import { testEnvironment } from '../support/environment.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
-import { type Condition, getJson, kubectl } from '../support/kubectl.ts';
+import { type Condition, kubectl } from '../support/kubectl.ts';
 import { operatorPods } from '../support/operator.ts';
 import { signalPod } from '../support/pods.ts';
 import { type Edit, RandomEdits } from '../support/random-edits.ts';
@@ -79,7 +80,7 @@ async function patchSpec(spec: object): Promise<void> {
 
 async function isSettled(): Promise<boolean> {
   const { namespace, name } = edited;
-  const { metadata, status } = await getJson<Cluster>('rdb', name, '-n', namespace);
+  const { metadata, status } = await readObject<Cluster>('RDbCluster', { namespace, name });
   const statusOf = (type: string) => status?.conditions?.find((one) => one.type === type)?.status;
   return (
     status?.observedGeneration === metadata.generation &&

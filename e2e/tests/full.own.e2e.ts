@@ -13,7 +13,7 @@ import { ShardWriter } from '../soak/shard-writer.ts';
 import { demoObject, nodeHost, nodePods } from '../support/demo.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, waitUntilInSync } from '../support/fault-scenario.ts';
-import { getItems, kubectl } from '../support/kubectl.ts';
+import { kubectl } from '../support/kubectl.ts';
 import type { Pod } from '../support/pods.ts';
 
 const cluster: FaultCluster = {
@@ -88,9 +88,7 @@ async function memoryLimits(): Promise<readonly (string | undefined)[]> {
       readonly containers: readonly { readonly resources: { limits: { memory?: string } } }[];
     };
   }
-  const pods = await getItems<Limited>(
-    ...['pods', '-n', cluster.namespace, '-l', `rdb.dev/cluster=${cluster.name}`],
-  );
+  const pods = (await nodePods(cluster.namespace, cluster.name)) as readonly Limited[];
   const limits = pods.map(({ spec }) => spec.containers[0]?.resources.limits.memory);
   return limits.length === cluster.nodes ? limits : [undefined];
 }

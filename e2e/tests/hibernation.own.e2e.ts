@@ -6,13 +6,13 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
+import { readObject } from '../support/api-server.ts';
 import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
 import {
   apply,
   type Condition,
   deleteNamespace,
   getItems,
-  getJson,
   kubectl,
   makeNamespace,
 } from '../support/kubectl.ts';
@@ -64,8 +64,9 @@ describe('a cluster with volumes', function volumes() {
       ...['-p', JSON.stringify({ spec })],
     );
   const reasonOf = async (type: string) => {
-    const { status } = await getJson<{ status: { conditions: readonly Condition[] } }>(
-      ...['rdb', name, '-n', namespace],
+    const { status } = await readObject<{ status: { conditions: readonly Condition[] } }>(
+      'RDbCluster',
+      { namespace, name },
     );
     return status.conditions.find((condition) => condition.type === type)?.reason;
   };

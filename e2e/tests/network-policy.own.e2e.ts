@@ -7,14 +7,13 @@ import { testEnvironment } from '../support/environment.ts';
 import {
   apply,
   deleteNamespace,
-  getItems,
   kubectl,
   makeNamespace,
   tryKubectl,
   wait,
 } from '../support/kubectl.ts';
 import { operatorNamespace, operatorPods, requireOperator } from '../support/operator.ts';
-import { type Pod, scriptPod } from '../support/pods.ts';
+import { scriptPod } from '../support/pods.ts';
 import { PolicyEngine } from '../support/policy-engine.ts';
 
 const namespace = 'e2e-network-policy';
@@ -79,7 +78,7 @@ describe('the NetworkPolicy of a cluster', function () {
     const [pod] = await nodePods(namespace, name);
     await kubectl('delete', 'pod', `${name}-0`, '-n', namespace);
     await waitUntil('the pod is another one', changedMs, async () => {
-      const [now] = await getItems<Pod>('pod', '-n', namespace, `-l=rdb.dev/cluster=${name}`);
+      const [now] = await nodePods(namespace, name);
       return now !== undefined && now.metadata.uid !== pod?.metadata.uid;
     });
     await wait('condition=InSync', 90, '-n', namespace, `rdb/${name}`);

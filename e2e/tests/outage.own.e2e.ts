@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { continueApiServer, stopApiServer } from '../cluster/access.ts';
+import { pollMs } from '../cluster/limits.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { type Access, quantiles, resumedMs, successEnds } from '../history/figures.ts';
 import { msBetween, nowNs } from '../history/operation.ts';
@@ -37,18 +38,23 @@ const newLeaseMs = 60_000;
  */
 async function answersNs({ namespace, name }: FaultCluster): Promise<bigint> {
   let sinceNs: bigint | undefined;
-  await waitUntil('the API server answers all the time', newLeaseMs, async () => {
+  let cause: unknown;
+  // `waitUntil` would pause for long after a failure, and so measure a later return.
+  for (
+    const endMs = performance.now() + newLeaseMs;
+    performance.now() < endMs;
+    await sleep(pollMs)
+  ) {
     try {
       await readFirstShard(namespace, name, answerMs);
       sinceNs ??= nowNs();
-      return msBetween(sinceNs, nowNs()) > steadyMs;
+      if (msBetween(sinceNs, nowNs()) > steadyMs) return sinceNs;
     } catch (error) {
       sinceNs = undefined;
-      return (error as Error).message;
+      cause = error;
     }
-  });
-  if (sinceNs === undefined) throw new Error('it answers since no time');
-  return sinceNs;
+  }
+  throw new Error(`the API server does not answer steadily after ${newLeaseMs} ms`, { cause });
 }
 
 describe('the API server is away', function outage() {
@@ -117,7 +123,6 @@ describe('the API server is away', function outage() {
         await scenario.strike([], async () => {
           await kubectl('delete', 'lease', '-n', three.namespace, `${three.name}-shard-0`);
           await waitUntil('there is a Lease again, with a leader', newLeaseMs, async () => {
-            await sleep(300);
             const now = (await scenario.shards()).find(({ shard }) => shard === 0);
             return now?.leader !== undefined && now.epoch > (old?.epoch ?? 0);
           });

@@ -9,6 +9,7 @@ import { after, before, describe, it } from 'mocha';
 import { openBullMQ, Runs, runJobs } from '../applications/bullmq/tested-queues.ts';
 import { hosts } from '../cluster/layout.ts';
 import { waitUntil } from '../cluster/run-command.ts';
+import { readObject } from '../support/api-server.ts';
 import { makeCluster, nodeHost, nodePods } from '../support/demo.ts';
 import { deleteNamespace, getJson, kubectl, makeNamespace, wait } from '../support/kubectl.ts';
 import { requireOperator } from '../support/operator.ts';
@@ -38,9 +39,10 @@ describe('clients outside of Kubernetes', function () {
   });
 
   const address = async (): Promise<string> => {
-    const { status } = await getJson<{ status: { externalAddress?: string } }>(
-      ...['rdb', name, '-n', namespace],
-    );
+    const { status } = await readObject<{ status: { externalAddress?: string } }>('RDbCluster', {
+      namespace,
+      name,
+    });
     return status.externalAddress ?? '';
   };
   /** Waits until each Kubernetes node leads to the same addresses. Returns them. */

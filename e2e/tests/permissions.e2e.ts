@@ -1,6 +1,8 @@
 /** Checks with the API server that each account has only the permissions that it needs. */
+import type { KubernetesObject, Resource } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { before, describe, it } from 'mocha';
+import { apiServer } from '../support/api-server.ts';
 import { demo, nodePods, requireDemo } from '../support/demo.ts';
 import { tryKubectl } from '../support/kubectl.ts';
 import {
@@ -12,6 +14,16 @@ import {
 
 /** `verbs resource` in a namespace. The answer is whether the account can do it. */
 type Question = readonly [verbs: string, resource: string, namespace: string];
+
+interface AccessReview extends KubernetesObject {
+  readonly spec: object;
+  readonly status?: { readonly allowed: boolean };
+}
+
+const accessReviews: Resource = {
+  ...{ group: 'authorization.k8s.io', version: 'v1', kind: 'SubjectAccessReview' },
+  ...{ plural: 'subjectaccessreviews', namespaced: false, status: false },
+};
 
 const everywhere = '*';
 const elsewhere = 'kube-system';
@@ -97,18 +109,12 @@ describe('permissions', () => {
 
   /** Returns the verbs of the question that the user may use. */
   async function allowed(user: string, [verbs, resource, namespace]: Question): Promise<string> {
-    const scope = namespace === everywhere ? ['--all-namespaces'] : ['-n', namespace];
     const answers = await Promise.all(
       verbs.split(' ').map(async (verb) => {
-        const { stdout } = await tryKubectl([
-          'auth',
-          'can-i',
-          verb,
-          ...subject(resource),
-          `--as=${user}`,
-          ...scope,
-        ]);
-        return stdout.trim() === 'yes' ? [verb] : [];
+        const scope = namespace === everywhere ? {} : { namespace };
+        return (await isAllowed(user, { verb, ...parseResource(resource), ...scope }))
+          ? [verb]
+          : [];
       }),
     );
     return answers.flat().join(' ');
@@ -159,12 +165,28 @@ describe('permissions', () => {
   });
 });
 
-/**
- * Formats the object for kubectl, which takes `kind/name` for one object, and a subresource as a
- * flag.
- */
-function subject(resource: string): readonly string[] {
-  const [kind = '', rest] = resource.split('/');
-  if (rest === undefined) return [kind];
-  return kind.startsWith('leases') ? [`${kind}/${rest}`] : [kind, `--subresource=${rest}`];
+/** Asks the API server, like `kubectl auth can-i --as=USER` for a service account. */
+async function isAllowed(user: string, resourceAttributes: object): Promise<boolean> {
+  const [, , home] = user.split(':');
+  const groups = [
+    'system:authenticated',
+    'system:serviceaccounts',
+    `system:serviceaccounts:${home}`,
+  ];
+  const { status } = await apiServer().create<AccessReview>(accessReviews, {
+    spec: { user, groups, resourceAttributes },
+  });
+  if (status === undefined) throw new Error('the SubjectAccessReview has no status');
+  return status.allowed;
+}
+
+/** Parses `resource.group/subresource`. For Leases, the last part is the name of one object. */
+function parseResource(text: string): object {
+  const [kind = '', last] = text.split('/');
+  const [resource, ...group] = kind.split('.');
+  return {
+    resource,
+    group: group.join('.'),
+    [resource === 'leases' ? 'name' : 'subresource']: last,
+  };
 }

@@ -34,7 +34,6 @@ describe('all nodes die at once', function totalLoss() {
   };
   const untilRestarted = (scenario: FaultScenario, old: readonly Shard[]) =>
     waitUntil('every shard starts again', againMs, async () => {
-      await sleep(300);
       const now = await scenario.shards();
       return now.every(
         ({ leader, generation }, index) =>

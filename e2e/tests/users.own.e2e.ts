@@ -6,6 +6,7 @@ import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { tryCommand, waitUntil } from '../cluster/run-command.ts';
+import { readObject } from '../support/api-server.ts';
 import { makeCluster, nodeHost, nodePods } from '../support/demo.ts';
 import {
   apply,
@@ -61,9 +62,10 @@ describe('users and TLS', function () {
   const patch = (spec: object) =>
     kubectl('patch', 'rdb', name, '-n', namespace, '--type=merge', '-p', JSON.stringify({ spec }));
   const condition = async (type: string) => {
-    const { status } = await getJson<{ status: { conditions: Condition[] } }>(
-      ...['rdb', name, '-n', namespace],
-    );
+    const { status } = await readObject<{ status: { conditions: Condition[] } }>('RDbCluster', {
+      namespace,
+      name,
+    });
     return status.conditions.find((one) => one.type === type);
   };
   /** Waits until a command has the same reply at all nodes. */

@@ -1,5 +1,4 @@
 /** All nodes of a cluster with volumes end at once. Their processes die, but no disk loses power. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
@@ -60,7 +59,6 @@ describe('all nodes with volumes end', function volumes() {
   };
   const untilRecovered = async (scenario: FaultScenario, old: readonly Shard[]) => {
     await waitUntil('every shard continues with a stored copy', againMs, async () => {
-      await sleep(300);
       const now = await scenario.shards();
       return now.every(
         ({ leader, generation }, shard) =>
