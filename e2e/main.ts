@@ -3,20 +3,11 @@
  * docs/testing-on-kubernetes.md.
  */
 import { randomInt } from 'node:crypto';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runApplicationTests } from './applications/run.ts';
-import { inNetwork } from './cluster/access.ts';
 import { buildBinaries, hashOf } from './cluster/build.ts';
 import { down } from './cluster/down.ts';
 import { ClusterError } from './cluster/errors.ts';
@@ -24,7 +15,7 @@ import { heal } from './cluster/faults.ts';
 import { type Image, loadedImages, loadImages } from './cluster/images.ts';
 import { inState, layoutFrom } from './cluster/layout.ts';
 import { requireGo, searchPath } from './cluster/requirements.ts';
-import { runCommand, runInTerminal } from './cluster/run-command.ts';
+import { runCommand } from './cluster/run-command.ts';
 import { up } from './cluster/up.ts';
 import {
   figuresFile,
@@ -34,8 +25,8 @@ import {
   withFigures,
 } from './history/report.ts';
 import { productName } from './image/product.ts';
-import { environmentVariable, type TestEnvironment } from './support/environment.ts';
-import type { Totals } from './support/reporter.ts';
+import { runTestFiles } from './run-test-files.ts';
+import type { TestEnvironment } from './support/environment.ts';
 
 /** This is enough for a test. The figures in the docs use 30 kills. */
 const killsDefault = 3;
@@ -56,9 +47,6 @@ const usage = `Usage: npm run e2e [-- OPTIONS]
   --soak MINUTES     runs only the soak test: so long without volumes, and so long with them
   --figures          writes the figures into ${figuresPage}, and pictures into docs/${picturesFolder}
 `;
-
-/** Default timeout of a test. Most take a second. */
-const testMs = 60_000;
 
 const checkout = resolve(import.meta.dirname, '..');
 const layout = layoutFrom(process.env, checkout);
@@ -168,39 +156,16 @@ async function runTests(
   { writeFigures = false, ...tests }: TestEnvironment & { readonly writeFigures?: boolean },
   grep: readonly string[],
 ): Promise<number> {
-  const folder = join(checkout, 'e2e', 'tests');
-  const files = readdirSync(folder).filter((name) => {
-    // It needs a cluster without the current operator.
-    if (tests.earlierCheckout !== undefined) return name === 'upgrade.ts';
-    if (tests.soakMinutes !== undefined) return name === 'soak.ts';
-    // `*.own.e2e.ts` stop, cut and kill. They must not run on a cluster of other people.
-    return name.endsWith('.e2e.ts') && (tests.kind === 'own' || !name.endsWith('.own.e2e.ts'));
-  });
-  const mocha = [
-    ...[process.execPath, join(checkout, 'node_modules', 'mocha', 'bin', 'mocha.js')],
-    ...['--no-config', '--no-package', '--forbid-only', '--forbid-pending', '--exit'],
-    ...['--timeout', `${testMs}`],
-    ...['--reporter', join(checkout, 'e2e', 'support', 'reporter.ts')],
-    ...grep,
-    ...files.sort().map((name) => join(folder, name)),
-  ];
-  const command = tests.kind === 'own' ? inNetwork(layout, mocha) : mocha;
-  const environment = {
-    ...process.env,
-    KUBECONFIG: tests.kubeconfig,
-    [environmentVariable]: JSON.stringify(tests),
-  };
-  const code = await runInTerminal(command, { directory: checkout, environment });
+  const totals = await runTestFiles(tests, grep);
   showFigures(join(tests.reports, figuresFile), { write: writeFigures });
   const pictures = join(tests.reports, picturesFolder);
   if (writeFigures && existsSync(pictures)) {
     cpSync(pictures, join(checkout, 'docs', picturesFolder), { recursive: true });
   }
-  const totals = readTotals(join(tests.reports, 'totals.json'));
   if (totals.failed > 0) process.stdout.write(`reports: ${tests.reports}\n`);
   else rmSync(tests.reports, { recursive: true });
   process.stdout.write(`${totals.passed} passed, ${totals.failed} failed\n`);
-  return code === 0 && totals.failed === 0 && totals.passed > 0 ? 0 : 1;
+  return totals.failed === 0 && totals.passed > 0 ? 0 : 1;
 }
 
 /** Prints the figures of the fault tests, and writes them into the docs if `write` is set. */
@@ -216,9 +181,4 @@ function showFigures(file: string, { write }: { readonly write: boolean }): void
   const made = `Made ${when} on ${machine}, which pods, Kubernetes and clients share.`;
   writeFileSync(page, withFigures(readFileSync(page, 'utf8'), `${made}\n\n${text}`));
   process.stdout.write(`written into ${figuresPage}\n`);
-}
-
-function readTotals(file: string): Totals {
-  if (!existsSync(file)) throw new ClusterError('the tests ended before they reported (see above)');
-  return JSON.parse(readFileSync(file, 'utf8')) as Totals;
 }

@@ -17,6 +17,9 @@ export const processEndMs = 5_000;
 /** A server that exits gives the reason in its last lines. */
 export const shownLogLinesMax = 10;
 
+/** Test files that run at the same time. Two processors can serve their dozen pods. */
+export const concurrentFilesMax = 3;
+
 /** Shortest pause between two checks of a condition that has no event. */
 export const pollMs = 50;
 

@@ -27,6 +27,8 @@ export interface TestEnvironment {
   readonly seed: number;
   /** `failover.promiseMilliseconds` of the clusters with injected faults. */
   readonly promiseMs: number;
+  /** Another process of this run has installed the operator. */
+  readonly hasOperator?: true;
   /** For the test of the upgrade: a checkout of version 0.1. The hosts have its image. */
   readonly earlierCheckout?: string;
   /** For the soak test: its duration for each cluster. */

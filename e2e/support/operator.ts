@@ -39,7 +39,8 @@ export function serviceAccountUser({ metadata, spec }: Pod): string {
 }
 
 async function installOperator(): Promise<void> {
-  const { layout, image, imageId } = testEnvironment();
+  const { layout, image, imageId, hasOperator } = testEnvironment();
+  if (hasOperator) return;
   await makeNamespace(operatorNamespace); // It admits only restricted pods.
   await helm(
     ...['upgrade', '--install', release, join(layout.checkout, 'charts', 'rdb')],

@@ -1,13 +1,10 @@
 /**
  * The `spec` reporter of mocha, with two additions. It collects logs and objects of the cluster
- * when a test or a hook fails. It writes the totals to a file, which `e2e/main.ts` prints at the
- * end.
+ * when a test or a hook fails. It writes the totals to the file of its option `totals`.
  */
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import Mocha from 'mocha';
 import { collect } from './collect.ts';
-import { testEnvironment } from './environment.ts';
 
 export interface Totals {
   readonly passed: number;
@@ -20,7 +17,7 @@ export default class Reporter extends Mocha.reporters.Spec {
     runner.on('fail', (runnable) => collect(runnable.fullTitle()));
     runner.once('end', () => {
       const totals: Totals = { passed: this.stats.passes, failed: this.stats.failures };
-      writeFileSync(join(testEnvironment().reports, 'totals.json'), JSON.stringify(totals));
+      writeFileSync(options.reporterOptions.totals, JSON.stringify(totals));
     });
   }
 }

@@ -44,7 +44,7 @@ describe('users and TLS', function () {
     await makeNamespace(namespace);
     folder = mkdtempSync(join(tmpdir(), 'rdb-e2e-tls-'));
     writeFileSync(join(folder, 'ca.crt'), authority.certificate);
-    await makeCluster(namespace, name, { nodes, replicationFactor: 2, shards: 4 });
+    await makeCluster(namespace, name, { nodes, replicationFactor: 2, shards: 4 }, 120);
   });
   after(async () => {
     rmSync(folder, { recursive: true });
