@@ -53,66 +53,102 @@ interface ReplacementOptions {
   readonly copiesMin?: number;
 }
 
+interface Rollout extends ReplacementOptions {
+  /** Nodes whose pods have another template. */
+  readonly outdated: readonly ObservedNode[];
+  /** Names of the outdated nodes. */
+  readonly names: readonly string[];
+  /** The other nodes that the cluster needs. Their pods are new or missing. */
+  readonly fresh: readonly ObservedNode[];
+  /** Nodes of version 0.1 can't prove the key of the cluster, so newer nodes accept no data from them. */
+  readonly isCutOff: boolean;
+  readonly blocking: ReturnType<typeof findBlockingNode>;
+}
+
 /**
  * Chooses one pod at a time. A serving pod is replaced only while every copy of every shard is in
  * sync. Then other nodes have all of its data, and take over its shards.
  * Leaving pods come last, because new pods with more memory can allow them to go.
  */
-export function planReplacement(
-  observed: Observed,
-  { template, accepted, copiesMin }: ReplacementOptions,
-): Replacement {
+export function planReplacement(observed: Observed, options: ReplacementOptions): Replacement {
+  const rollout = describeRollout(observed, options);
+  const { names: outdated, fresh, isCutOff } = rollout;
+  if (outdated.length === 0) return { kind: 'done' };
+  const waiting: Replacement = { kind: 'wait', outdated, underReplicated: [] };
+  if (observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod))) return waiting;
+  const repair = planRepair(observed, rollout);
+  if (repair !== undefined) return repair;
+  // If a new pod does not become ready, stop. The next one would fail, too.
+  if (!isCutOff && fresh.some(({ pod }) => !isReady(pod))) return waiting;
+  return planNextPod(observed, rollout);
+}
+
+function describeRollout(observed: Observed, options: ReplacementOptions): Rollout {
+  const { template } = options;
   const nodes = remainingNodes(observed);
   const outdated = nodes.filter(
     ({ pod }) => pod !== undefined && annotationOf(pod, annotations.templateHash) !== template.hash,
   );
-  const names = outdated.map(({ name }) => name);
-  if (outdated.length === 0) return { kind: 'done' };
-  // Nodes of version 0.1 can't prove the key of the cluster, so newer nodes accept no data from
-  // them.
-  const isCutOff =
-    !needsSeedInConfigMap(template.spec) &&
-    outdated.some(({ pod }) => needsSeedInConfigMap(pod?.spec));
-  const fresh = nodes.filter((node) => !outdated.includes(node) && isNodeNeeded(observed, node));
-  const isEnding = observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod));
-  const blocking = isEnding ? undefined : findBlockingNode(nodes, template);
+  return {
+    ...options,
+    outdated,
+    names: outdated.map(({ name }) => name),
+    fresh: nodes.filter((node) => !outdated.includes(node) && isNodeNeeded(observed, node)),
+    isCutOff:
+      !needsSeedInConfigMap(template.spec) &&
+      outdated.some(({ pod }) => needsSeedInConfigMap(pod?.spec)),
+    blocking: findBlockingNode(nodes, template),
+  };
+}
+
+/** Replaces an old pod without which new pods can't start or become ready. */
+function planRepair(observed: Observed, rollout: Rollout): Replacement | undefined {
+  const { blocking, names: outdated } = rollout;
   if (blocking?.blocksOthers === true && !holdsOnlyCopy(observed, blocking.node.name)) {
-    return { kind: 'replace', node: blocking.node, outdated: names };
+    return { kind: 'replace', node: blocking.node, outdated };
   }
-  const stranded = isEnding ? undefined : findStrandedNode(observed, { template, outdated, fresh });
-  if (stranded !== undefined) {
-    return { kind: 'replace', node: stranded, outdated: names, isOnlyStored: true };
-  }
-  // If a new pod does not become ready, stop. The next one would fail, too.
-  const busy = isEnding || (!isCutOff && fresh.some(({ pod }) => !isReady(pod)));
-  if (busy) return { kind: 'wait', outdated: names, underReplicated: [] };
-  const candidates = blocking === undefined ? outdated : [blocking.node];
+  const node = findStrandedNode(observed, rollout);
+  return node && { kind: 'replace', node, outdated, isOnlyStored: true };
+}
+
+/** Prefers pods whose data nobody needs. */
+function planNextPod(observed: Observed, rollout: Rollout): Replacement {
+  const { blocking, isCutOff, names: outdated } = rollout;
+  const candidates = blocking === undefined ? rollout.outdated : [blocking.node];
   // The missing copies of a pod that is not ready can need the new template, for example more memory.
   const idle = candidates.find(
     ({ pod, name }) =>
       !isReady(pod) && (!holdsCopy(observed, name) || (!isCutOff && isSpare(observed, name))),
   );
-  if (idle !== undefined) return { kind: 'replace', node: idle, outdated: names };
   const staying = candidates.filter(({ isLeaving }) => !isLeaving);
   // Leaving pods go from low to high ordinals. The highest is removed once it is empty, and its room is then lost.
   const queue = staying.length > 0 ? inOrder(observed, staying) : candidates;
-  const empty = queue.find((node) => !isNodeNeeded(observed, node));
-  if (empty !== undefined) return { kind: 'replace', node: empty, outdated: names };
+  const node = idle ?? queue.find((one) => !isNodeNeeded(observed, one));
+  if (node !== undefined) return { kind: 'replace', node, outdated };
+  return planServingPod(observed, rollout, queue);
+}
+
+/** Replaces a pod of the queue only if its data is safe, or if a person has accepted the loss. */
+function planServingPod(
+  observed: Observed,
+  { template, accepted, copiesMin, isCutOff, names: outdated }: Rollout,
+  queue: readonly ObservedNode[],
+): Replacement {
   const [next] = queue;
   if (next === undefined) return { kind: 'done' };
-  if (accepted) return { kind: 'replace', node: next, outdated: names };
-  if (isCutOff) return { kind: 'ask', outdated: names, why: 'EarlierNodes' };
-  const harmless = queue.find(({ name }) => !holdsOnlyCopy(observed, name));
+  if (accepted) return { kind: 'replace', node: next, outdated };
+  if (isCutOff) return { kind: 'ask', outdated, why: 'EarlierNodes' };
   if (observed.cluster.spec.replicationFactor === 1) {
-    if (harmless !== undefined) return { kind: 'replace', node: harmless, outdated: names };
-    return nodes.length === 1
-      ? replaceOnlyCopy(observed, next, { template, outdated: names })
-      : { kind: 'evacuate', node: next, outdated: names };
+    const harmless = queue.find(({ name }) => !holdsOnlyCopy(observed, name));
+    if (harmless !== undefined) return { kind: 'replace', node: harmless, outdated };
+    return remainingNodes(observed).length === 1
+      ? replaceOnlyCopy(observed, next, { template, outdated })
+      : { kind: 'evacuate', node: next, outdated };
   }
   const underReplicated = findUnderReplicated(observed, copiesOf(observed), copiesMin);
   return underReplicated.length === 0
-    ? { kind: 'replace', node: next, outdated: names }
-    : { kind: 'wait', outdated: names, underReplicated };
+    ? { kind: 'replace', node: next, outdated }
+    : { kind: 'wait', outdated, underReplicated };
 }
 
 /** The data can't move to other nodes. Only a volume that the new pod gets, too, can keep it. */
@@ -136,12 +172,6 @@ function findLoadingShards(observed: Observed, outdated: readonly string[]): num
     const isReplaced = holder !== undefined && !outdated.includes(holder.node);
     return isReplaced && copies(shard).leader === undefined ? [shard] : [];
   });
-}
-
-interface Rollout {
-  readonly template: PodTemplate;
-  readonly outdated: readonly ObservedNode[];
-  readonly fresh: readonly ObservedNode[];
 }
 
 /**
