@@ -112,6 +112,8 @@ describe('docs/debugging.md', function () {
     const port = await freePort();
     const test = start('npx mocha --no-parallel --inspect-brk proto/slots.test.ts', {
       '--inspect-brk': `--inspect-brk=${localhost}:${port}`,
+      // The other tests would hit the breakpoint thousands of times.
+      'slots.test.ts': 'slots.test.ts --grep CRC16',
     });
     await printed(test, 'Debugger listening');
     {

@@ -119,9 +119,8 @@ describe('a node with a million keys', function () {
     let shortestMs = Number.POSITIVE_INFINITY;
     for (let count = 0; count < measurements && shortestMs > mostMs; count++) {
       await prepare();
-      await thread.longestTurnMs();
-      await work();
-      const turnMs = await thread.longestTurnMs();
+      const turnMs = await thread.longestTurnMs(work);
+      expect(turnMs, 'the measured turn').to.be.above(0);
       shortestMs = Math.min(shortestMs, turnMs > mostMs ? turnMs / machineSlowness() : turnMs);
     }
     return shortestMs;

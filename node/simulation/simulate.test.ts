@@ -5,6 +5,7 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import type { BreakableRule } from '../replication/core/rules.ts';
 import { rules } from './broken.ts';
 import { hunt } from './hunt.ts';
 import { simulate } from './simulate.ts';
@@ -12,6 +13,19 @@ import { simulate } from './simulate.ts';
 const seeds = randomRuns(100);
 /** Far more than the slowest rule needs. */
 const seedsToBreakMax = 1_000;
+/**
+ * These rules need many runs, so their search begins at a seed that has found them. After a change
+ * of the simulation, the search just continues from there.
+ */
+const firstSeeds: Partial<Record<BreakableRule, number>> = {
+  'commit-unstored': 48,
+  'hand-over-outside-set': 206,
+  'hand-over-reread': 69,
+  'names-not-incarnations': 66,
+  'recover-same-generation': 32,
+  'shrink-early-promise': 50,
+  'shrink-unstored': 310,
+};
 
 describe('simulation of clusters', function () {
   this.timeout(120_000);
@@ -49,7 +63,8 @@ describe('simulation of clusters', function () {
 
   for (const rule of rules) {
     it(`notices ${rule}`, async () => {
-      const { violation } = await hunt({ rule, from: 1, seeds: seedsToBreakMax });
+      const from = firstSeeds[rule] ?? 1;
+      const { violation } = await hunt({ rule, from, seeds: seedsToBreakMax });
       expect(violation, `after ${seedsToBreakMax} seeds`).to.be.an('error');
     });
   }

@@ -4,7 +4,7 @@ import { threadMicroseconds } from '../../scripts/processor-time.ts';
 
 /** Processor time of one sort on that machine. */
 const referenceMs = 9;
-const numbers = 100_000;
+const numbers = Float64Array.from({ length: 100_000 }, seededRandom(1));
 const sorts = 5;
 
 /**
@@ -14,7 +14,7 @@ const sorts = 5;
 export function machineSlowness(): number {
   let shortestMs = Number.POSITIVE_INFINITY;
   for (let count = 0; count < sorts; count++) {
-    const list = Float64Array.from({ length: numbers }, seededRandom(1));
+    const list = numbers.slice();
     const before = threadMicroseconds();
     list.sort();
     shortestMs = Math.min(shortestMs, (threadMicroseconds() - before) / 1000);

@@ -54,11 +54,13 @@ const grpc = await startGrpcServer({
 
 let longestMicroseconds = 0;
 let before = 0;
+let nextTurn: NodeJS.Immediate | undefined;
+/** This keeps a processor busy, so it only runs during a measurement. */
 function measure(): void {
   const now = threadMicroseconds();
   longestMicroseconds = Math.max(longestMicroseconds, now - before);
   before = now;
-  setImmediate(measure);
+  nextTurn = setImmediate(measure);
 }
 
 /**
@@ -83,12 +85,13 @@ function scatterLeaders(): void {
 
 fill();
 scatterLeaders();
-port.on('message', () => {
+port.on('message', (order: 'start' | 'stop') => {
+  clearImmediate(nextTurn);
   port.postMessage(longestMicroseconds / 1000);
   // Otherwise the pages of removed collections fill the memory if many measurements are repeated.
   while (engine.sweep(engine.shardNumbers(), 1000, Date.now()) > 0);
   longestMicroseconds = 0;
   before = threadMicroseconds();
+  if (order === 'start') measure();
 });
 port.postMessage({ respPort: served.port, grpcPort: grpc.port });
-measure();

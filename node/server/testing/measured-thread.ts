@@ -32,9 +32,15 @@ export class MeasuredThread implements AsyncDisposable {
     return new MeasuredThread(worker, ports);
   }
 
-  /** Returns the processor time of the longest turn since the last call, in milliseconds. */
-  async longestTurnMs(): Promise<number> {
-    this.#worker.postMessage('read');
+  /** Returns the processor time of the longest turn during `work`, in milliseconds. */
+  async longestTurnMs(work: () => Promise<unknown>): Promise<number> {
+    await this.#sendOrder('start');
+    await work();
+    return await this.#sendOrder('stop');
+  }
+
+  async #sendOrder(order: 'start' | 'stop'): Promise<number> {
+    this.#worker.postMessage(order);
     const [milliseconds] = (await once(this.#worker, 'message')) as [number];
     return milliseconds;
   }

@@ -97,10 +97,10 @@ export class RawClient implements AsyncDisposable {
 }
 
 export function encode(words: readonly (string | Uint8Array)[]): Buffer {
-  const parts: Buffer[] = [Buffer.from(`*${words.length}\r\n`)];
+  let command = `*${words.length}\r\n`;
   for (const word of words) {
-    const bytes = typeof word === 'string' ? Buffer.from(word, 'latin1') : Buffer.from(word);
-    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n'));
+    const text = typeof word === 'string' ? word : Buffer.from(word).toString('latin1');
+    command += `$${text.length}\r\n${text}\r\n`;
   }
-  return Buffer.concat(parts);
+  return Buffer.from(command, 'latin1');
 }
