@@ -44,7 +44,8 @@ export const events = {
     'The cluster has its new number of nodes, and each of them has its share of the data.',
   SpreadingNodes:
     'The operator recreates a pod, because its host or zone has more pods of the cluster than another.',
-  ReplacingNode: 'The operator deletes a pod, so that a new one starts with the new template.',
+  ReplacingNode:
+    'The operator deletes a pod, so that a new one starts with the new template, or on a host that is not cordoned.',
   MoveAccepted: 'The operator carries out a move that a person has requested with rdb move.',
   MoveRefused: 'The operator refuses a requested move. The message contains the reason.',
   AssignmentRepaired: 'An assignment was invalid, and the operator has replaced it.',

@@ -79,8 +79,10 @@ export const limits = {
    * earlier, and an old password must not stay valid for long.
    */
   leavingPodSparedMs: 300_000,
-  /** Only copies wait this long for the room of a leaving pod that restarts. It may have to pull an image. */
+  /** Only copies wait this long for the room of a leaving or evicted pod that restarts. It may have to pull an image. */
   leavingPodAwaitedMs: 300_000,
+  /** A drain gets this time to evict an empty pod whose room is needed. Then the operator recreates the pod. */
+  emptyPodSparedMs: 60_000,
 
   /** Bounds of passwords, which are those of the nodes (node/access/limits.ts). */
   passwordBytesMax: 512,

@@ -25,6 +25,7 @@ import { checkCertificates } from './phases/check-certificates.ts';
 import { checkLeases } from './phases/check-leases.ts';
 import { templateOf } from './phases/choose-pod-template.ts';
 import { endedPodsOf, hibernate } from './phases/hibernate.ts';
+import { moveEmptyPod } from './phases/move-empty-pod.ts';
 import { provisionObjects } from './phases/provision-objects.ts';
 import { recoverShards } from './phases/recover-shards.ts';
 import { recreateLeases } from './phases/recreate-leases.ts';
@@ -166,6 +167,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await restartLostShards(context);
     await recreateLeases(context);
     await replaceNextPod(context);
+    await moveEmptyPod(context);
     await spreadPods(context);
     await autoscale(context, view);
     await splitShards(context);

@@ -12,6 +12,7 @@ import { ordinalOf } from '../object-names.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { isNamed, nodesIn } from '../plan/remaining-nodes.ts';
+import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
@@ -26,6 +27,7 @@ export async function countPods(context: Context): Promise<number> {
   // The write fails if the cached StatefulSet is old, so only a lower number can remove pods.
   const replicas = context.observed.statefulSet?.spec?.['replicas'];
   if (typeof replicas === 'number' && replicas <= count) return count;
+  if (typeof replicas === 'number' && wantedPlacement(context).needsAllPods) return replicas;
   return Math.max(count, await countNamedPods(context));
 }
 

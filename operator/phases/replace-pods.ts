@@ -10,7 +10,6 @@ import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
-import { isAwaitingHelper } from '../plan/plan-detour.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -28,9 +27,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
     copiesMin: leastCopies(context),
   });
   const replacement =
-    planned.kind === 'evacuate' &&
-    findings.placement?.stuckEvacuation !== undefined &&
-    !isAwaitingHelper(context)
+    planned.kind === 'evacuate' && findings.placement?.stuckEvacuation !== undefined
       ? replaceOnlyCopy(observed, planned.node, { template, outdated: planned.outdated })
       : planned;
   findings.replacement = spareLeavingPods(context, replacement);

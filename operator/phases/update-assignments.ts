@@ -4,13 +4,16 @@
  * Repairs assignments that can't be parsed or that name unknown nodes, and reports that in an
  * Event.
  */
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { annotationNames, formatShardLease, type ShardLeaseContent } from '@r-db/proto/leases.ts';
 import { recordRefusal } from '../apply-object.ts';
+import { keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import type { ShardLease } from '../observe-cluster.ts';
 import { isEquivalent, nextAssignment } from '../plan/assignment-steps.ts';
 import { toPlanNodes, withAssignment } from '../plan/current-assignments.ts';
+import { isNodeNeeded } from '../plan/remaining-nodes.ts';
 import { type Copies, copiesOf } from '../plan/serving-copies.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
@@ -26,6 +29,9 @@ export interface AssignmentChange {
 
 export async function updateAssignments(context: Context): Promise<void> {
   const changes = planAssignmentChanges(context);
+  if (await usesReleasedPod(context, changes)) {
+    return requestRecheck(context.findings, limits.releaseRetryMs);
+  }
   const minInSyncOf = await minInSyncOfLeaders(context, changes.filter(removesCopy));
   await eachBounded(changes, limits.requestsAtOnce, async (change) => {
     const leader = change.content.leader?.node ?? '';
@@ -37,6 +43,20 @@ export async function updateAssignments(context: Context): Promise<void> {
     }
     await writeAssignment(context, change);
   });
+}
+
+/** Asks the API server before an empty leaving pod gets data, because the cached StatefulSet can be old. */
+async function usesReleasedPod(
+  { observed, tools }: Context,
+  changes: readonly AssignmentChange[],
+): Promise<boolean> {
+  const assigned = new Set(changes.flatMap(({ assignment }) => assignment));
+  const last = observed.nodes.findLast(
+    (node) => assigned.has(node.name) && !isNodeNeeded(observed, node),
+  );
+  if (last === undefined || observed.statefulSet === undefined) return false;
+  const current = await tools.api.get(resourceTypes.StatefulSet, keyOf(observed.statefulSet));
+  return last.ordinal >= Number(current?.spec?.['replicas'] ?? 0);
 }
 
 function removesCopy({ content, assignment }: AssignmentChange): boolean {

@@ -10,7 +10,7 @@ import { limits } from '../limits.ts';
 import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { planReplacement } from './plan-replacement.ts';
-import { conditionOf, isReady, isTerminating } from './pod-health.ts';
+import { conditionOf, isReady, isTerminating, passesProbe } from './pod-health.ts';
 import { remainingNodes } from './remaining-nodes.ts';
 
 export function findEvacuations(context: Context): ReadonlySet<string> {
@@ -53,6 +53,8 @@ export function awaySinceMs(
 ): number | undefined {
   if (isReady(pod)) return undefined;
   const noticedMs = tools.history.firstNoticedMs(`${cluster.metadata.uid}/${name} is away`, nowMs);
+  // The condition of a pod that ends can still have the time at which it became ready.
+  if (passesProbe(pod)) return noticedMs;
   const changedMs = Date.parse((pod && conditionOf(pod, 'Ready'))?.lastTransitionTime ?? '');
   return Number.isNaN(changedMs) ? noticedMs : Math.min(noticedMs, changedMs);
 }

@@ -29,17 +29,17 @@ export interface Evictions {
   readonly shards: readonly number[];
   /** Nodes on cordoned hosts whose data must move first. */
   readonly moving?: readonly string[];
-  /** Nodes whose pods the budget leaves out, because no shard needs them. */
+  /** Nodes whose pods the budget leaves out, usually because no shard needs them. */
   readonly exempt?: readonly string[];
+  /** An exempt pod has only copies that fit nowhere else. */
+  readonly givesUpData?: true;
 }
 
 export function planEvictions(context: Context): Evictions {
   const { observed, resolved } = context;
   if (findCutOffNodes(context).length > 0) return { maxUnavailable: 0, blockers: [], shards: [] };
   const hasOneCopy = observed.cluster.spec.replicationFactor === 1;
-  // Data that fits nowhere else must not block `kubectl drain` forever.
-  const canMove = wantedPlacement(context).stuckEvacuation === undefined;
-  return hasOneCopy && canMove && remainingNodes(observed).length > 1
+  return hasOneCopy && remainingNodes(observed).length > 1
     ? planEvictionsOfOnlyCopies(context)
     : planEvictionsOfCopies(observed, resolved);
 }
@@ -51,7 +51,13 @@ function planEvictionsOfOnlyCopies(context: Context): Evictions {
     draining.map(({ name }) => name),
     (name) => (holdsOnlyCopy(context.observed, name) ? 'moving' : 'exempt'),
   );
-  return { maxUnavailable: 0, blockers: [], shards: [], moving, exempt };
+  const closed = { maxUnavailable: 0, blockers: [], shards: [] };
+  const canMove = wantedPlacement(context).stuckEvacuation === undefined;
+  if (canMove || moving.length === 0) return { ...closed, moving, exempt };
+  // Data that fits nowhere else must not block `kubectl drain` forever.
+  if (moving.length === 1) return { ...closed, exempt: [...exempt, ...moving], givesUpData: true };
+  // Only an open budget lets several such pods go one at a time, in any order.
+  return planEvictionsOfCopies(context.observed, context.resolved);
 }
 
 /** The nodes that have a pod, or should have one. */
@@ -113,13 +119,13 @@ export function judgeEvictable(context: Context): NewCondition {
   const { resolved, cluster, findings, nowMs } = context;
   const cutOff = cutOffText(context);
   if (cutOff !== undefined) return newCondition('Evictable', 'NodesCutOff', cutOff);
-  const { maxUnavailable, blockers, shards, moving = [] } = planEvictions(context);
+  const { maxUnavailable, blockers, shards, moving = [], givesUpData } = planEvictions(context);
   if (moving.length > 0) {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
     return newCondition('Evictable', 'MovingData', text);
   }
   if (shards.length === 0) {
-    const risksData = cluster.spec.replicationFactor === 1 && maxUnavailable > 0;
+    const risksData = givesUpData ?? (cluster.spec.replicationFactor === 1 && maxUnavailable > 0);
     const warning =
       'Kubernetes can evict one pod, but no other node can take its data. Without a volume, the data is lost';
     return newCondition('Evictable', 'OneAtATime', risksData ? warning : undefined);

@@ -2,7 +2,7 @@
 import type { PlacementProblem, PlannerNode } from '@r-db/planner/placement.ts';
 import { planPlacement } from '@r-db/planner/plan-placement.ts';
 import { limits } from '../limits.ts';
-import { type Observed, stayingNodes } from '../observe-cluster.ts';
+import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { RDbCluster, Rebalance } from '../rdbcluster.ts';
 import { type Context, requestRecheck, type ShardLoad } from '../reconcile-context.ts';
 import { isNewCluster } from './current-assignments.ts';
@@ -12,6 +12,7 @@ import { type MovePlan, planImprovingMoves } from './plan-moves.ts';
 import { plannerInput } from './planner-input.ts';
 import { isReady } from './pod-health.ts';
 import { approvedMoves, proposeRebalance, withApprovedMoves } from './rebalance-proposal.ts';
+import { isNamed } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 
 export interface WantedPlacement extends MovePlan {
@@ -25,6 +26,10 @@ export interface WantedPlacement extends MovePlan {
    * will be shut down.
    */
   readonly stuckEvacuation: PlacementProblem | undefined;
+  /** Only copies must still leave a pod that ends. They can need the room of any other pod. */
+  readonly needsAllPods: boolean;
+  /** An empty node that must end. Only copies wait for the room of its next pod. */
+  readonly awaited: ObservedNode | undefined;
 }
 
 /** Plans once for each reconcile. */
@@ -66,8 +71,9 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const [stuckEvacuation] = evacuated.size === 0 ? [] : wanted.problems;
   const nodes = nodesWithout(stuckEvacuation === undefined ? evacuated : new Set());
   const placement = stuckEvacuation === undefined ? wanted : planPlacement({ ...plan, nodes });
-  const isRefused = stuckEvacuation !== undefined && placement.problems.length > 0;
-  const detour = isRefused ? planDetour(context, plan, evacuated) : undefined;
+  const hasOneCopy = plan.replicationFactor === 1;
+  const detour = hasOneCopy && stuckEvacuation ? planDetour(context, plan, evacuated) : undefined;
+  const isStuck = detour === undefined ? stuckEvacuation !== undefined : detour.isStuck === true;
   const moves = planImprovingMoves(detour?.input ?? { ...plan, nodes }, {
     placement: detour?.placement ?? placement,
     current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
@@ -84,7 +90,9 @@ function planWantedPlacement(context: Context): WantedPlacement {
     awaitsFigures,
     rebalance,
     problems: placement.problems,
-    stuckEvacuation: detour === undefined ? stuckEvacuation : undefined,
+    stuckEvacuation: isStuck ? stuckEvacuation : undefined,
+    needsAllPods: hasOneCopy && !isStuck && [...evacuated].some((name) => isNamed(observed, name)),
+    awaited: detour?.awaited,
   };
 }
 
