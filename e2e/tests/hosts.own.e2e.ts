@@ -1,7 +1,7 @@
 /** Restarts and drains a cluster with one copy of each shard, whose data must survive. */
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
-import { waitUntil } from '../cluster/run-command.ts';
+import { runCommand, waitUntil } from '../cluster/run-command.ts';
 import { makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
 import {
   deleteNamespace,
@@ -16,6 +16,7 @@ import { Traffic } from '../support/traffic.ts';
 
 const namespace = 'e2e-hosts';
 const name = 'single';
+const keys = 20;
 const withinMs = 120_000;
 
 describe('hosts and restarts with one copy of each shard', function hosts() {
@@ -28,17 +29,22 @@ describe('hosts and restarts with one copy of each shard', function hosts() {
     await makeCluster(namespace, name, { shards: 6, replicationFactor: 1 });
     traffic = new Traffic(
       [0, 1, 2].map((ordinal) => nodeHost(namespace, name, ordinal)),
-      { keys: 20 },
+      { keys },
     );
   });
   after(async () => {
-    await kubectl('uncordon', 'n2');
+    await kubectl('uncordon', 'n1', 'n2', 'n3');
     await deleteNamespace(namespace);
   });
 
   const pods = () => nodePods(namespace, name);
   const uids = async () => (await pods()).map(({ metadata }) => metadata.uid);
   const hostsOfPods = async () => new Set((await pods()).map(({ spec }) => spec.nodeName));
+  const drain = (host: string) =>
+    kubectl(
+      ...['drain', host, '--ignore-daemonsets', '--delete-emptydir-data'],
+      ...[`--pod-selector=rdb.dev/cluster=${name}`, `--timeout=${withinMs / 1000}s`],
+    );
 
   it('kubectl rollout restart replaces every pod, and loses nothing', async () => {
     const before = await uids();
@@ -82,10 +88,7 @@ describe('hosts and restarts with one copy of each shard', function hosts() {
   });
 
   it('kubectl drain waits until the data has moved', async () => {
-    await kubectl(
-      ...['drain', 'n2', '--ignore-daemonsets', '--delete-emptydir-data'],
-      ...[`--pod-selector=rdb.dev/cluster=${name}`, `--timeout=${withinMs / 1000}s`],
-    );
+    await drain('n2');
     await wait('condition=Ready', withinMs / 1000, '-n', namespace, `rdb/${name}`);
     expect(await hostsOfPods()).not.to.include('n2');
     await kubectl('uncordon', 'n2');
@@ -95,5 +98,18 @@ describe('hosts and restarts with one copy of each shard', function hosts() {
     expect(operations).to.be.above(1000);
     const events = await getItems<{ reason: string }>('events', '-n', namespace);
     expect(events.map(({ reason }) => reason)).not.to.include('ShardsReset');
+  });
+
+  it('a drain of the only pod that stays in a scale-in loses nothing', async () => {
+    await waitUntilStable({ namespace, name }, withinMs / 1000);
+    const host = (await pods())[0]?.spec.nodeName ?? '';
+    await kubectl('cordon', host);
+    await kubectl('scale', '-n', namespace, `rdb/${name}`, '--replicas=1');
+    await wait('jsonpath={.status.targetNodes}=1', withinMs / 1000, '-n', namespace, `rdb/${name}`);
+    await drain(host);
+    await waitUntil('one pod is left', withinMs, async () => (await pods()).length === 1);
+    await waitUntilStable({ namespace, name }, withinMs / 1000);
+    const count = await runCommand(['redis-cli', '-h', nodeHost(namespace, name, 0), 'DBSIZE']);
+    expect(Number(count)).to.equal(keys);
   });
 });
