@@ -81,6 +81,9 @@ describe('clients outside of Kubernetes', function () {
       await Promise.all(keys.map((key) => cluster.set(key, value)));
       const read = await Promise.all(keys.map((key) => cluster.get(key)));
       expect(new Set(read)).to.deep.equal(new Set([value]));
+      // Each key is at exactly one master.
+      const found = await Promise.all(cluster.nodes('master').map((one) => one.keys('outside:*')));
+      expect(found.flat()).to.have.members(keys);
       return cluster.nodes().map(({ options }) => `${options.host}:${options.port}`);
     } finally {
       cluster.disconnect();
@@ -137,5 +140,16 @@ describe('clients outside of Kubernetes', function () {
     const named = await namedAddresses(3);
     const used = await checkClusterClient('direct');
     expect(used).to.include.members([...named]);
+    const node = new Redis(`redis://${named[0]}`);
+    try {
+      const replies = await node.pipeline(keys.map((key) => ['get', key])).exec();
+      const targets = replies?.flatMap(
+        ([error]) => error?.message.replace(/^MOVED \d+ /, '') ?? [],
+      );
+      expect(targets).not.to.have.length(0);
+      expect(named.slice(1)).to.include.members([...new Set(targets)]);
+    } finally {
+      node.disconnect();
+    }
   });
 });

@@ -126,7 +126,7 @@ export const settings = {
     ...port,
     fallback: 6382,
     meaning:
-      'The same for the external address of this node alone. It redirects clients to the leaders of their keys.',
+      'The same as `direct`, for the external address of this node alone. Its redirects name external addresses.',
   }),
   externalAddresses: {
     ...text({

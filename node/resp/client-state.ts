@@ -14,13 +14,8 @@ export class Client {
   readonly id: number;
   readonly address: string;
   readonly localAddress: string;
-  /** The client uses the port `external`, so it can't reach the nodes at their own addresses. */
+  /** The client uses an external port, so it can't reach the nodes at their own addresses. */
   readonly isExternal: boolean;
-  /**
-   * The client uses the external address of this node alone, so it is a cluster client. It gets redirects to
-   * the leaders.
-   */
-  readonly isRedirected: boolean;
   /** This node forwards the commands of the client to their leaders, as on the port `any`. */
   readonly isForwarded: boolean;
   /** Monotonic milliseconds. */
@@ -85,14 +80,12 @@ export class Client {
     readonly nowMs: number;
     readonly user: User;
     readonly isExternal?: boolean;
-    readonly isRedirected?: boolean;
     readonly isForwarded?: boolean;
   }) {
     this.id = options.id;
     this.address = options.address;
     this.localAddress = options.localAddress;
     this.isExternal = options.isExternal ?? false;
-    this.isRedirected = options.isRedirected ?? false;
     this.isForwarded = options.isForwarded ?? false;
     this.bornMs = options.nowMs;
     this.user = options.user;

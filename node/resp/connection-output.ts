@@ -7,12 +7,14 @@ import type { ByteSocket } from '../sockets/byte-socket.ts';
 import { compactLastChunk, copyChunks } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
 import type { Client } from './client-state.ts';
+import { findExternalTarget } from './commands/external-topology.ts';
 import { HeldReplies } from './held-replies.ts';
 import type { LongReply } from './long-value.ts';
 import type { Recipient } from './outbox.ts';
 import type { PushFrame } from './pubsub/push-frames.ts';
 import { bytesOf, memoryOf, PushQueue } from './pubsub/push-queue.ts';
 import type { Subscriber } from './pubsub/subscriptions.ts';
+import { RedirectRewriter } from './redirect-rewriter.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { Reply } from './resp-reply.ts';
 
@@ -27,6 +29,8 @@ export class ConnectionOutput implements Recipient, Subscriber {
 
   readonly #context: ConnectionContext;
   readonly #socket: ByteSocket;
+  /** Only for clients outside of Kubernetes that get redirects. */
+  readonly #redirects: RedirectRewriter | undefined;
   /** Bytes of the replies that wait for their commit. */
   #heldBytes = 0;
   /** Replies to writes that are not committed yet, and all replies after them. */
@@ -54,6 +58,9 @@ export class ConnectionOutput implements Recipient, Subscriber {
     this.#socket = socket;
     this.client = client;
     this.isDirect = isDirect;
+    if (isDirect && client.isExternal) {
+      this.#redirects = new RedirectRewriter((address) => findExternalTarget(context, address));
+    }
   }
 
   get unsentBytes(): number {
@@ -99,7 +106,8 @@ export class ConnectionOutput implements Recipient, Subscriber {
   /** Sends a copy of the first `length` bytes, after the replies that wait for their commit. */
   emit(bytes: Uint8Array, length: number): void {
     if (this.#uncommitted === undefined) {
-      this.#context.outbox.append(this, bytes, length);
+      const changed = this.#redirects?.rewriteRedirects(bytes, length);
+      this.#context.outbox.append(this, changed ?? bytes, changed?.length ?? length);
     } else {
       this.#uncommitted.append(bytes, length);
       // Without room, the client can't know whether its writes were kept, as after the loss of a leader.
@@ -309,6 +317,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     }
     this.#long = undefined;
     if (!long.silent) {
+      this.#redirects?.endValue();
       outbox.append(this, lineEnd, lineEnd.length);
     }
     this.#sendPushes();

@@ -49,6 +49,7 @@ export interface ConnectionContext {
   readonly clock: Clock;
   readonly time: ClientTime;
   readonly statistics: ThreadStatistics;
+  readonly topology: Services['topology'];
   /** The counters of all threads. */
   readonly totals: Pick<ProcessStatistics, 'sum'>;
   readonly intake: Intake;

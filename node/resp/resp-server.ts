@@ -36,7 +36,6 @@ interface Entrance {
   /** Executes the commands of connections to this port. Undefined: this node does. */
   readonly router?: RequestRouter;
   readonly isExternal: boolean;
-  readonly isRedirected?: boolean;
 }
 
 const smallBounds = {
@@ -124,6 +123,7 @@ export class RespServer {
       roomless: this.#senders.roomless,
       closing: new Set(),
       settings: services.settings,
+      topology: services.topology,
       dispatch: (connection, called, reply) => dispatcher.run(connection, called, reply),
       onClosed: (connection) => this.#closed(connection),
     };
@@ -169,8 +169,8 @@ export class RespServer {
   }
 
   /**
-   * Opens the ports for clients outside of Kubernetes, once. They are ports `any` whose clients can't reach the
-   * nodes at their own addresses. Rejects with the error of `listen`.
+   * Opens the ports for clients outside of Kubernetes, once. The common one is a port `any`, and that of this node is a
+   * port `direct`. Only the addresses in their replies differ. Rejects with the error of `listen`.
    */
   async openExternal(ports: ExternalPorts): Promise<void> {
     this.#external ??= this.#listenExternal(ports);
@@ -186,7 +186,7 @@ export class RespServer {
     const router = this.#router;
     if (router === undefined) throw new Error('the port external needs the port any');
     await this.#listen(port, { router, isExternal: true });
-    await this.#listen(nodePort, { router, isExternal: true, isRedirected: true });
+    await this.#listen(nodePort, { isExternal: true });
   }
 
   async #listen(port: number, entrance: Entrance): Promise<void> {
@@ -375,7 +375,7 @@ export class RespServer {
       nowMs: this.#services.clock.monotonicMs(),
       user: this.#services.users.guest,
       ...entrance,
-      isForwarded: router !== undefined && entrance.isRedirected !== true,
+      isForwarded: router !== undefined,
     });
     client.isPaused = this.#context.pause.isActive;
     client.isMonitored = this.#context.pubsub.hasMonitors;

@@ -281,7 +281,6 @@ export class AnyRunner extends CommandRunner implements Replier {
     const running = this.#beginWaiting(chunk.count);
     chunk.run({
       ...{ router: this.#router, protocol: client.protocol, database: client.database, owner },
-      isRedirected: client.isRedirected,
       keys: client.user.limitedKeys,
       onReplies: (delivery) => this.#deliver(delivery, running),
     });

@@ -18,8 +18,6 @@ export interface ChunkOptions {
   readonly router: RequestRouter;
   readonly protocol: 2 | 3;
   readonly database: number;
-  /** Whether the client gets redirects to the leaders of its keys. */
-  readonly isRedirected: boolean;
   /** The patterns of the keys that scripts can use. Undefined: all keys. */
   readonly keys: readonly string[] | undefined;
   /** Whether the client has closed its connection. */
@@ -162,10 +160,6 @@ export class ClientChunk {
 
   get database(): number {
     return this.#options?.database ?? 0;
-  }
-
-  get isRedirected(): boolean {
-    return this.#options?.isRedirected ?? false;
   }
 
   get keys(): readonly string[] | undefined {
@@ -356,10 +350,6 @@ class PartsRequest implements ClientRequest {
 
   get database(): number {
     return this.#chunk.database;
-  }
-
-  get isRedirected(): boolean {
-    return this.#chunk.isRedirected;
   }
 
   get keys(): readonly string[] | undefined {

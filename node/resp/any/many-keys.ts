@@ -87,12 +87,12 @@ function argumentEnd(command: Buffer, start: number): number {
 /** The reply is empty if the client has gone. */
 function runStep({ runner, router }: StepsOptions, step: Buffer): Promise<Uint8Array> {
   const { client, owner } = runner;
-  const { protocol, database, isRedirected } = client;
+  const { protocol, database } = client;
   const chunk = ClientChunk.take();
   readChunk(runner, router, chunk, step, 0);
   return new Promise((resolve) => {
     chunk.run({
-      ...{ router, protocol, database, isRedirected, owner, keys: undefined },
+      ...{ router, protocol, database, owner, keys: undefined },
       onReplies: ({ replies, length, heldBytes, rest }) => {
         router.release(heldBytes);
         if (rest === undefined) {

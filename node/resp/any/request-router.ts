@@ -9,7 +9,6 @@
 
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { Sessions } from '@r-db/proto/write-sessions.ts';
-import { messages } from '../../engine/reply-texts.ts';
 import { type Incarnation, nodeOf } from '../../replication/core/identity.ts';
 import type { Forwarding, PeerLink } from '../../replication/peer-network.ts';
 import type {
@@ -21,7 +20,6 @@ import type {
 import { serverLimits } from '../../runtime/limits.ts';
 import { OneAtATime } from '../../runtime/one-at-a-time.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
-import { externalAddressesOf } from '../external-addresses.ts';
 import type { Services } from '../resp-context.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
@@ -57,8 +55,6 @@ export interface ClientRequest {
   readonly isFlush?: boolean;
   /** The commands are one transaction, from MULTI to EXEC. */
   readonly isTransaction?: boolean;
-  /** The client wants a redirect if another node leads the slots. */
-  readonly isRedirected?: boolean;
   /** Bytes that the router counts for the client already. Replies up to this length always have room. */
   readonly heldBytes?: number;
   /** Length of the replies that the client only gets together with those of this request. */
@@ -177,27 +173,7 @@ export class RequestRouter implements Forwarding {
   }
 
   send(request: ClientRequest): void {
-    const address = request.isRedirected === true ? this.#otherAddress(request) : undefined;
-    if (address !== undefined) {
-      const redirect = `${messages.MOVED}${request.firstSlot} ${address}\r\n`;
-      const replies = Buffer.from(redirect.repeat(request.count));
-      this.hold(replies.length);
-      // The redirect names only one slot. The slots of reads aren't known.
-      request.onReplies(replies, request.writes && request.firstSlot === request.lastSlot);
-      return;
-    }
     this.#route(new RoutedRequest(this, request, this.services.clock.monotonicMs()));
-  }
-
-  /** Returns the external address of another node if it leads the slots. */
-  #otherAddress({ firstSlot }: ClientRequest): string | undefined {
-    const { engine, settings } = this.services;
-    const shard = engine.shardOfSlot(firstSlot);
-    if (engine.serving(shard).role !== 'elsewhere') return undefined;
-    const leader = this.#options.leaderOf(shard);
-    const address = externalAddressesOf(settings())?.nodes.get(leader ?? '');
-    // As in Redis, IPv6 addresses have no brackets. Clients search for the last colon.
-    return address && `${address.host}:${address.port}`;
   }
 
   #route(routed: RoutedRequest): void {

@@ -21,6 +21,87 @@ async function withExternal(
   await test(client, served);
 }
 
+const perNode = 'a.example.com:1,demo-0=b.example.com:2,demo-1=[2001:db8::7]:3';
+
+/** The first node learns that the second one leads the odd shards, with the keys `a` and `c` but not `b`. */
+function introduceNodes({ nodes: [node] }: AnyNodes): void {
+  const topology = node?.topology.current();
+  const own = topology?.nodes[0];
+  if (!node || !topology || !own?.addresses) throw new Error('no topology');
+  const addresses = { ...own.addresses, resp: { host: 'inside', port: 6379 } };
+  node.topology.set({
+    ...topology,
+    version: topology.version + 1,
+    nodes: [own, { ...own, name: 'demo-1', id: 'e'.repeat(40), addresses }],
+    shards: topology.shards.map((one) => ({ ...one, leader: `demo-${one.shard % 2}` })),
+  });
+  for (const shard of [1, 3]) node.engine.setRedirect(shard, 'inside:6379');
+}
+
+const nodePortOf = ({ nodes }: AnyNodes): number =>
+  nodes[0]?.servers[0]?.externalPorts.nodePort ?? 0;
+
+/** Returns all lines of the replies to a pipeline. */
+async function runPipeline(port: number, pipeline: string): Promise<string[]> {
+  await using client = await RawClient.connect(port);
+  const commands = `${pipeline}, PING end`.split(', ');
+  client.socket.write(Buffer.concat(commands.map((one) => encode(one.split(' ')))));
+  const lines: string[] = [];
+  while (lines.at(-1) !== 'end') lines.push(await client.line());
+  return lines;
+}
+
+describe('the external port of one node', () => {
+  for (const pipeline of [
+    'DBSIZE, KEYS *, SCAN 0 COUNT 100000, INFO keyspace, FLUSHDB',
+    'MSET a 2 b 2, MGET a b, DEL b a',
+    'READONLY, GET a, SET a 2',
+    'SET a 2, COPY a {a}2, MULTI, SET a 3, EXEC, WATCH a, BLPOP {a}list 0.01',
+    'EVAL return(1) 1 a, SSUBSCRIBE a',
+  ]) {
+    it(`behaves like the port direct: ${pipeline}`, () =>
+      withExternal(perNode, async (common, served) => {
+        introduceNodes(served);
+        const observePort = async (port: number) => {
+          await runCommand(common, 'MSET', 'a', '1', 'b', '1');
+          const lines = await runPipeline(port, pipeline);
+          return { lines, values: await runCommand(common, 'MGET', 'a', 'b', '{a}2') };
+        };
+        const direct = await observePort(served.nodes[0]?.port ?? 0);
+        const lines = direct.lines.map((line) => line.replace('inside:6379', '2001:db8::7:3'));
+        expect(await observePort(nodePortOf(served))).to.deep.equal({ ...direct, lines });
+      }));
+  }
+
+  it('does not change values that look like redirects', () =>
+    withExternal(perNode, async (_, served) => {
+      introduceNodes(served);
+      await using client = await RawClient.connect(nodePortOf(served));
+      for (const count of [1, 1000, 20_000]) {
+        const value = '-MOVED 1 inside:6379\r\n'.repeat(count);
+        await runCommand(client, 'SET', 'b', value);
+        expect(await runCommand(client, 'GET', 'b')).to.equal(value);
+        expect(await runCommand(client, 'MGET', 'b', 'b')).to.deep.equal([value, value]);
+        await client.expect(['GET', 'a'], '-MOVED 15495 2001:db8::7:3\r\n');
+      }
+    }));
+
+  it('sends open connections to the common address while a node has none', () =>
+    withExternal(perNode, async (_, served) => {
+      introduceNodes(served);
+      await using client = await RawClient.connect(nodePortOf(served));
+      await client.expect(['GET', 'a'], '-MOVED 15495 2001:db8::7:3\r\n');
+      served.nodes[0]?.change({ externalAddresses: 'a.example.com:1,demo-0=b.example.com:2' });
+      await client.expect(['GET', 'a'], '-MOVED 15495 a.example.com:1\r\n');
+      expect(await runCommand(client, 'CLUSTER', 'SLOTS')).to.have.nested.property(
+        '[0][2][0]',
+        'a.example.com',
+      );
+      served.nodes[0]?.change({ externalAddresses: perNode.replace(':3', ':4') });
+      await client.expect(['GET', 'a'], '-MOVED 15495 2001:db8::7:4\r\n');
+    }));
+});
+
 describe('the port external', () => {
   it('names one address for all slots, and executes commands for every key', () =>
     withExternal('redis.example.com:30379', async (client) => {
@@ -53,7 +134,8 @@ describe('the port external', () => {
     }));
 
   it('redirects clients to the leaders at the addresses of single nodes, and forwards at the common one', () =>
-    withExternal('a.example.com:1,0=b.example.com:2,1=[2001:db8::7]:3', async (client, served) => {
+    withExternal(perNode, async (client, served) => {
+      introduceNodes(served);
       const { nodePort } = served.nodes[0]?.servers[0]?.externalPorts ?? {};
       await using direct = await RawClient.connect(nodePort ?? 0);
       const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
@@ -72,7 +154,6 @@ describe('the port external', () => {
       for (const reply of replies) {
         expect(await direct.line()).to.equal(reply === '+OK' ? ':1' : reply);
       }
-      // Writes of one slot share a request, also when they are sent again.
       direct.socket.write(Buffer.concat([sets, sets]));
       for (const reply of [...replies, ...replies]) expect(await direct.line()).to.equal(reply);
     }));

@@ -5,6 +5,8 @@
 import type { ExternalAddresses } from '@r-db/proto/external-addresses.ts';
 import { slotCount } from '@r-db/proto/limits.ts';
 import type { NodeAddresses, Topology, TopologyNode } from '../../runtime/topology.ts';
+import { externalAddressesOf } from '../external-addresses.ts';
+import type { Services } from '../resp-context.ts';
 
 /**
  * Returns one node with all slots, whose address is that of the cluster. If all nodes have external
@@ -15,8 +17,8 @@ export function externalTopology(
   { cluster, nodes }: ExternalAddresses,
   self: string,
 ): Topology {
-  const known = topology.nodes.filter(({ addresses }) => addresses !== undefined);
-  if (known.length > 0 && known.every(({ name }) => nodes.has(name))) {
+  const known = listNamedNodes(topology, nodes);
+  if (known.length > 0) {
     return { ...topology, nodes: known.map((node) => withAddress(node, nodes.get(node.name))) };
   }
   const whole: TopologyNode = {
@@ -32,6 +34,34 @@ export function externalTopology(
     ...{ followers: [], inSync: [], assigned: [], epoch: 1, generation: 1 },
   };
   return { ...topology, nodes: [whole], shards: [shard] };
+}
+
+/**
+ * Translates the address (host:port) in a redirect to the one that `externalTopology` names.
+ * That can be the common address, which serves every key.
+ */
+export function findExternalTarget(
+  services: Pick<Services, 'settings' | 'topology'>,
+  address: string,
+): string {
+  const external = externalAddressesOf(services.settings());
+  if (external === undefined) return address;
+  const target = listNamedNodes(services.topology.current(), external.nodes).find(
+    ({ addresses }) => addresses !== undefined && formatTarget(addresses.resp) === address,
+  );
+  return formatTarget((target && external.nodes.get(target.name)) ?? external.cluster);
+}
+
+/** As in Redis, IPv6 addresses have no brackets. Clients search for the last colon. */
+const formatTarget = ({ host, port }: NodeAddresses['resp']): string => `${host}:${port}`;
+
+/** Returns the nodes whose own external addresses clients get: all running ones, or none. */
+function listNamedNodes(
+  topology: Topology | undefined,
+  external: ExternalAddresses['nodes'],
+): readonly TopologyNode[] {
+  const known = topology?.nodes.filter(({ addresses }) => addresses !== undefined) ?? [];
+  return known.every(({ name }) => external.has(name)) ? known : [];
 }
 
 /** The ID under which the whole cluster appears as one node: 40 hexadecimal digits, as in Redis. */
