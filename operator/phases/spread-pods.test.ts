@@ -44,6 +44,21 @@ describe('pods that share a host', () => {
     expect(world.reasonOf('Balanced')).to.equal('Balanced');
   });
 
+  it('wait for the end of a scale-in, because the scheduler counts the leaving pods', async () => {
+    world.editSpec({ nodes: 4 });
+    await world.settle();
+    world.kubernetes.cordonedHosts.add('host-2');
+    world.kubernetes.removePod('demo-2');
+    await world.settle();
+    deleted = [];
+    world.editSpec({ nodes: 3 });
+    await world.reconcile();
+    world.kubernetes.cordonedHosts.clear();
+    await world.settle();
+    expect(deleted).to.have.length(2);
+    expect(deleted[0]).to.equal('demo-3');
+  });
+
   it('stay while Kubernetes chooses the same host, and a condition reports them', async () => {
     await drainLastHost();
     world.kubernetes.fullHosts.add('host-2');

@@ -53,8 +53,12 @@ export async function spreadPods(context: Context): Promise<void> {
 /** True if a pod can restart without any effect on clients or data. */
 function isAtRest(context: Context): boolean {
   const { observed, cluster, findings } = context;
-  const { running = [], waiting = [] } = findings.placement ?? {};
+  const { running = [], waiting = [], problems = [] } = findings.placement ?? {};
+  // The scheduler avoids the hosts of leaving pods, too. Those of a refused scale-in can stay for ever.
+  const isShrinking =
+    problems.length === 0 && observed.nodes.some(({ isLeaving, pod }) => isLeaving && pod);
   return (
+    !isShrinking &&
     cluster.spec.replicationFactor > 1 &&
     findings.isComplete &&
     awaitedSecretsText(context) === undefined &&
