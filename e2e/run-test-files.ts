@@ -83,7 +83,7 @@ function mochaWords(files: readonly string[], report: string): readonly string[]
   return [
     join(import.meta.dirname, '..', 'node_modules', 'mocha', 'bin', 'mocha.js'),
     ...['--no-config', '--no-package', '--forbid-only', '--forbid-pending', '--exit'],
-    ...['--timeout', `${testMs}`],
+    ...['--fail-zero', '--timeout', `${testMs}`],
     ...['--reporter', join(import.meta.dirname, 'support', 'reporter.ts')],
     ...['--reporter-option', `totals=${report}`],
     ...files.map((name) => join(folder, name)),

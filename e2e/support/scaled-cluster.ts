@@ -3,7 +3,8 @@ import type { ObjectReference } from '@r-db/kubernetes/resources.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { readObject } from './api-server.ts';
 
-export const scaledMs = 180_000;
+/** The operator waits up to 150 s before it adds a node, and other tests share the processors. */
+export const scaledMs = 270_000;
 export const scaledSpec = {
   ...{ nodes: 2, shards: 12, replicationFactor: 2, minInSyncReplicas: 1 },
   resources: { requests: { cpu: '100m', memory: '256Mi' }, limits: { memory: '512Mi' } },

@@ -107,6 +107,7 @@ describe('a backup on Kubernetes', function backup() {
     expect(await run('five', `commands.push('DBSIZE');`)).to.equal(`:${keys + 1}`);
     expect(await run('five', `commands.push('GET key:4321');`)).to.equal('4321');
     expect(await run('five', `commands.push('LLEN list');`)).to.equal(':3');
+    await kubectl('delete', 'rdb', '-n', namespace, 'five', '--wait=false');
   });
 
   it('on a volume follows a schedule, and reports why it fails', async () => {

@@ -180,7 +180,10 @@ async function isAllowed(user: string, resourceAttributes: object): Promise<bool
   return status.allowed;
 }
 
-/** Parses `resource.group/subresource`. For Leases, the last part is the name of one object. */
+/**
+ * Parses `resource.group/subresource`. Only core resources have no group. For Leases, the last part
+ * is the name of one object.
+ */
 function parseResource(text: string): object {
   const [kind = '', last] = text.split('/');
   const [resource, ...group] = kind.split('.');
