@@ -33,6 +33,13 @@ const removalTaints: ReadonlySet<string> = new Set([
   'node.kubernetes.io/out-of-service',
 ]);
 
+/** The taints that keep new pods from a cordoned host. Kubernetes adds its own one with a delay. */
+export function listCordonTaints({ taints }: Host): readonly Taint[] {
+  const own = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+  const found = taints.filter(({ key }) => key === own.key || removalTaints.has(key));
+  return found.length > 0 ? found : [own];
+}
+
 export function parseHost({ metadata, spec, status }: KubernetesObject): Host {
   const conditions = (status?.['conditions'] ?? []) as unknown as readonly PodCondition[];
   const taints = (spec?.['taints'] ?? []) as unknown as readonly Taint[];

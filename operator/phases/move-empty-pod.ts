@@ -4,9 +4,11 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
+import { listCordonTaints } from '../hosts.ts';
 import { keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
+import { toleratesTaints } from '../plan/crowded-hosts.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from '../plan/evacuations.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -17,6 +19,9 @@ export async function moveEmptyPod(context: Context): Promise<void> {
   const { pod } =
     nodesOnCordonedHosts(context).find((one) => one === findings.placement?.awaited) ?? {};
   if (pod === undefined || !findings.isComplete) return;
+  const host = context.hosts.get(pod.spec?.nodeName ?? '');
+  // Kubernetes could start each new pod on the same host.
+  if (host === undefined || toleratesTaints(context, listCordonTaints(host))) return;
   const { name, uid, resourceVersion } = pod.metadata;
   if (uid === undefined || resourceVersion === undefined) return;
   const sinceMs = tools.history.firstNoticedMs(`${uid} is empty`, nowMs);

@@ -79,17 +79,23 @@ function findCrowdedPlace(
 }
 
 /** Ignores node affinity and free resources, which only the scheduler of Kubernetes knows. */
-function canRunPods({ labels, taints, isLost, isCordoned }: Host, { cluster }: Context): boolean {
-  const { nodeSelector = {}, tolerations = [] } = cluster.spec.scheduling ?? {};
+function canRunPods({ labels, taints, isLost, isCordoned }: Host, context: Context): boolean {
+  const { nodeSelector = {} } = context.cluster.spec.scheduling ?? {};
   return (
     !isLost &&
     !isCordoned &&
     Object.entries(nodeSelector).every(([name, value]) => labels[name] === value) &&
-    taints.every(
-      (taint) =>
-        taint.effect === 'PreferNoSchedule' ||
-        tolerations.some((toleration) => tolerates(toleration as Toleration, taint)),
-    )
+    toleratesTaints(context, taints)
+  );
+}
+
+/** True if these taints don't keep new pods of the cluster from a host. */
+export function toleratesTaints({ cluster }: Context, taints: readonly Taint[]): boolean {
+  const { tolerations = [] } = cluster.spec.scheduling ?? {};
+  return taints.every(
+    (taint) =>
+      taint.effect === 'PreferNoSchedule' ||
+      tolerations.some((toleration) => tolerates(toleration as Toleration, taint)),
   );
 }
 

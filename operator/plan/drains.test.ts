@@ -66,6 +66,27 @@ describe('evictions with one copy', () => {
     expect(usesLeavingPods(world)).to.equal(false);
   });
 
+  it('never recreate a pod that tolerates the cordon, and name it', async () => {
+    const scheduling = { tolerations: [{ operator: 'Exists' }] };
+    await using world = await startWorld({ from: 3, bytes: 250 }, { scheduling });
+    const listUids = () => listPods(world).map(({ metadata }) => metadata.uid);
+    const before = listUids();
+    world.kubernetes.cordonedHosts.add('host-0').add('host-1');
+    for (let round = 0; round < 20; round++) await runRound(world);
+    expect(listUids()).to.have.members(before);
+    expect(listEvictable(world).map(({ metadata }) => metadata.name)).to.deep.equal(['demo-0']);
+    expect(world.condition('Evictable')?.message).to.contain('until demo-0 is recreated');
+  });
+
+  it('name the pod for which a scale-in pauses', async () => {
+    await using world = await startWorld(toOne);
+    world.kubernetes.cordonedHosts.add('host-0');
+    world.editSpec({ nodes: 1 });
+    for (let round = 0; round < 20; round++) await runRound(world);
+    expect(listPods(world)).to.have.length(3);
+    expect(world.condition('Progressing')?.message).to.contain('or uncordoned: demo-0');
+  });
+
   it('give up only the drained pod if no data fits elsewhere', async () => {
     await using world = await startWorld({ from: 3, bytes: 400 });
     world.editSpec({ image });
@@ -112,7 +133,7 @@ async function runDrain(drain: Drain, seed: number): Promise<void> {
   }
 }
 
-async function startWorld({ from, bytes }: Pick<Drain, 'from' | 'bytes'>) {
+async function startWorld({ from, bytes }: Pick<Drain, 'from' | 'bytes'>, spec = {}) {
   const objects = new FakeObjects();
   const world = new World({
     api: { objects, [Symbol.asyncDispose]: async () => {} },
@@ -124,7 +145,7 @@ async function startWorld({ from, bytes }: Pick<Drain, 'from' | 'bytes'>) {
   world.kubernetes.graceMs = 2 * roundMs;
   world.budgetBytes = 1000;
   for (let shard = 0; shard < 6; shard++) world.loads.set(shard, { bytes });
-  world.create({ nodes: from });
+  world.create({ nodes: from, ...spec });
   await world.settle();
   // Real pods have been ready for a long time when they are evicted.
   world.offsetMs += 3_600_000;

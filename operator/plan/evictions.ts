@@ -122,7 +122,11 @@ export function judgeEvictable(context: Context): NewCondition {
   const { maxUnavailable, blockers, shards, moving = [], givesUpData } = planEvictions(context);
   if (moving.length > 0) {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
-    return newCondition('Evictable', 'MovingData', text);
+    const { awaited } = wantedPlacement(context);
+    const waits = awaited
+      ? `. It has no room until ${awaited.name} is recreated on a host that is not cordoned`
+      : '';
+    return newCondition('Evictable', 'MovingData', text + waits);
   }
   if (shards.length === 0) {
     const risksData = givesUpData ?? (cluster.spec.replicationFactor === 1 && maxUnavailable > 0);

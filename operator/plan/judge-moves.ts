@@ -4,6 +4,7 @@ import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
 import { isNewCluster } from './current-assignments.ts';
+import { nodesOnCordonedHosts } from './evacuations.ts';
 import { isReady } from './pod-health.ts';
 import { approveCommand } from './rebalance-proposal.ts';
 
@@ -64,8 +65,16 @@ export function sizeChangeText(context: Context): string | undefined {
   const texts = [
     `The cluster should have ${wanted} nodes`,
     ...(joining.length === 0 ? [] : [`starting: ${namesText(joining)}`]),
-    ...(leaving.length === 0 ? [] : [`leaving: ${namesText(leaving)}`]),
+    ...(leaving.length === 0 ? [] : [`leaving: ${namesText(leaving)}${pauseText(context)}`]),
     ...(moves === undefined ? [] : [moves]),
   ];
   return texts.join('; ');
+}
+
+/** A cordon without a drain pauses a scale-in until a person acts. */
+function pauseText(context: Context): string {
+  const { isDetour, needsAllPods } = context.findings.placement ?? {};
+  const cordoned = nodesOnCordonedHosts(context).map(({ name }) => name);
+  if (cordoned.length === 0 || !(isDetour || needsAllPods)) return '';
+  return `; waiting until the hosts of these pods are drained or uncordoned: ${namesText(cordoned)}`;
 }

@@ -28,6 +28,8 @@ export interface WantedPlacement extends MovePlan {
   readonly stuckEvacuation: PlacementProblem | undefined;
   /** Only copies must still leave a pod that ends. They can need the room of any other pod. */
   readonly needsAllPods: boolean;
+  /** The data of leaving nodes stays there until no pod must end any more. */
+  readonly isDetour: boolean;
   /** An empty node that must end. Only copies wait for the room of its next pod. */
   readonly awaited: ObservedNode | undefined;
 }
@@ -92,6 +94,7 @@ function planWantedPlacement(context: Context): WantedPlacement {
     problems: placement.problems,
     stuckEvacuation: isStuck ? stuckEvacuation : undefined,
     needsAllPods: hasOneCopy && !isStuck && [...evacuated].some((name) => isNamed(observed, name)),
+    isDetour: detour !== undefined,
     awaited: detour?.awaited,
   };
 }
