@@ -175,6 +175,9 @@ export class HeldInput {
       capacity *= 2;
     }
     if (capacity <= heldLocalBytesMax && this.#address === 0) {
+      const prefersArena = this.#allowance.prefersArena && length > serverLimits.heldKeptBytesMax;
+      if (prefersArena && this.#isWhole() && this.#growArena(length)) return true;
+      this.#memoryIsFull = false;
       return this.#growLocal(capacity);
     }
     // A client gets room for the announced length only after it has sent part of the command.

@@ -41,6 +41,8 @@ export class InputAllowance {
   readonly engine: Engine;
   /** Length of the longest accepted command, in bytes. */
   readonly commandBytesMax: number;
+  /** Set while commands have a part of the forwarding room, or wait for one. */
+  isForwarding = false;
   readonly #options: InputAllowanceOptions;
   readonly #bytesMax: Readonly<Record<Place, number>>;
   readonly #bytes: Record<Place, number> = { heap: 0, arena: 0 };
@@ -69,6 +71,27 @@ export class InputAllowance {
       (budgetBytes * serverLimits.queuedArenaShare) / threads,
       2 * this.commandBytesMax,
     );
+  }
+
+  get heapBytesMax(): number {
+    return this.#bytesMax.heap;
+  }
+
+  /** Whether short input should wait in the arena. So many commands can wait for the forwarding room that they would fill the heap. */
+  get prefersArena(): boolean {
+    return (
+      this.isForwarding &&
+      this.#bytes.heap > this.#bytesMax.heap * serverLimits.forwardingInputShare
+    );
+  }
+
+  get isHeapFull(): boolean {
+    return this.#bytes.heap >= this.#bytesMax.heap;
+  }
+
+  /** Counts heap that `ForwardingRoom` bounds. Negative bytes give it back. */
+  countForwarded(bytes: number): void {
+    this.#count('heap', bytes);
   }
 
   /**

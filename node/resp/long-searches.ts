@@ -11,10 +11,13 @@ const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB']);
 export const noRoomForArguments =
   'BUSY the memory for commands that wait is full: try again later, or send shorter arguments';
 
+/** CLIENT LIST can wait behind a search. `name`: upper case. */
+export const canWaitForHours = (name: string): boolean => searches.has(name) || name === 'CLIENT';
+
 const releaseNothing = (): void => {};
 
 /**
- * Takes heap for a command that can keep its arguments for hours. CLIENT LIST can wait behind a search.
+ * Takes heap for a command that can keep its arguments for hours.
  * Returns the function to call when the command ends, or undefined if there is no room. `name`: upper case.
  */
 export function reserveSearchArguments(
@@ -23,7 +26,7 @@ export function reserveSearchArguments(
   bytes: number,
 ): (() => void) | undefined {
   const isLong = bytes > serverLimits.waitingShortBytes;
-  if (!isLong || !(searches.has(name) || name === 'CLIENT')) return releaseNothing;
+  if (!isLong || !canWaitForHours(name)) return releaseNothing;
   if (!allowance.takeQueued('heap', bytes, true)) return undefined;
   return () => allowance.releaseQueued('heap', bytes);
 }

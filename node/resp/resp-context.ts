@@ -16,6 +16,7 @@ import type { NodeIdentity, Topology } from '../runtime/topology.ts';
 import type { Turn } from '../runtime/turn.ts';
 import type { ScriptRunner } from '../scripts/script-runner.ts';
 import type { SocketKind } from '../sockets/open-socket.ts';
+import type { ForwardingRoom } from './any/forwarding-room.ts';
 import type { ClientPause } from './client-pause.ts';
 import type { Caller } from './commands/command.ts';
 import type { CalledCommand } from './dispatch.ts';
@@ -70,6 +71,7 @@ export interface ConnectionContext {
   readonly endsBatches: boolean;
   readonly sockets: SocketKind;
   readonly allowance: InputAllowance;
+  readonly forwardingRoom: ForwardingRoom;
   /** Length of the longest accepted command, in bytes. */
   readonly commandBytesMax: number;
   readonly unsent: UnsentReplies;

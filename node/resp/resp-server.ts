@@ -6,6 +6,7 @@ import { Listeners } from '../runtime/listeners.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import { type ProbedHandle, probedHandleOf } from '../sockets/private-handle.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
+import { ForwardingRoom } from './any/forwarding-room.ts';
 import type { RequestRouter } from './any/request-router.ts';
 import { ScriptSharing } from './any/script-sharing.ts';
 import { BrokenWaiters } from './broken-waiters.ts';
@@ -118,6 +119,7 @@ export class RespServer {
       endsBatches: options.endsBatches ?? false,
       sockets: options.sockets ?? 'fastest',
       allowance,
+      forwardingRoom: new ForwardingRoom({ allowance, clock, time }),
       commandBytesMax: engine.arena.options.valueBytesMax + serverLimits.commandOverheadBytes,
       unsent: this.#unsent,
       roomless: this.#senders.roomless,

@@ -105,6 +105,8 @@ export const serverLimits = {
    * Smaller: more of them lose their connections.
    */
   wholeInputShare: 1 / 4,
+  /** Beyond this part, input waits in the arena while commands are forwarded. Larger: they leave no room for incomplete ones. */
+  forwardingInputShare: 1 / 4,
   /** INFO shows the memory during commands of this length for so long. Shorter: a poll each second misses it. */
   recentPeakCommandBytes: mebibyte,
   recentPeakMs: 1_000,

@@ -11,11 +11,18 @@ import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
 import { lastCommand } from '../dispatch.ts';
 import { frameEnd } from '../frame.ts';
+import { noRoomForInput } from '../input-allowance.ts';
 import { noRoomForArguments, reserveSearchArguments, watchSearch } from '../long-searches.ts';
 import { BlockingRequest, queueOf, waitingTimeMs } from './blocking-request.ts';
 import { ClientChunk, type Delivery } from './client-chunk.ts';
 import type { ClusterCommand } from './cluster-call.ts';
 import { findClusterCommand } from './cluster-commands.ts';
+import {
+  estimateClusterCommand,
+  estimateSearch,
+  estimateStep,
+  findRoomNeed,
+} from './command-memory.ts';
 import { type CommandPart, CommandReader } from './command-reader.ts';
 import { HeldReply } from './held-reply.ts';
 import { readInline } from './inline-command.ts';
@@ -24,6 +31,7 @@ import { runInSteps } from './many-keys.ts';
 import { PublishChunk, publishes } from './publish-chunk.ts';
 import { readChunk } from './read-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
+import { RoomClaim } from './room-claim.ts';
 import { explainSeveralSlots } from './several-slots.ts';
 import { type Replier, type ReplyListener, TransactionCommands } from './transaction-commands.ts';
 import { WaitingMemory } from './waiting-memory.ts';
@@ -38,6 +46,7 @@ export class AnyRunner extends CommandRunner implements Replier {
   /** Commands whose replies come after the long reply that is being sent. */
   #rest: ClientChunk | undefined;
   readonly #transactions: TransactionCommands;
+  readonly #claim: RoomClaim;
   /** The engine has seen the beginning of an incomplete command. */
   #engineHasPart = false;
 
@@ -46,6 +55,7 @@ export class AnyRunner extends CommandRunner implements Replier {
     this.#options = options;
     this.#router = router;
     this.#transactions = new TransactionCommands(options, router, this);
+    this.#claim = new RoomClaim(options.context.forwardingRoom, this, options.owner);
   }
 
   override run(
@@ -79,10 +89,10 @@ export class AnyRunner extends CommandRunner implements Replier {
         const length = frameEnd(bytes, at, end);
         const inline = length < 0 ? undefined : readInline(bytes, at, length);
         const ran =
-          inline && reader.read(inline, 0, inline.length) && this.#runFrame(inline, 0, true);
+          inline && reader.read(inline, 0, inline.length) && this.#runFrame(inline, 0, atOnce);
         if (length >= 0) limit = length;
         if (ran) {
-          at = limit;
+          if (ran.end > 0) at = limit;
           commands += ran.replied;
           continue;
         }
@@ -120,6 +130,24 @@ export class AnyRunner extends CommandRunner implements Replier {
       this.#transactions.run(row, reader, bytes.subarray(start, end));
       return { end, replied: this.blocked === undefined ? 1 : 0 };
     }
+    if (this.#claim.hasRoom) return this.#beginCommands(bytes, start, atOnce);
+    const { client, context } = this.#options;
+    const need = findRoomNeed(reader, {
+      database: client.database,
+      inputBytes: bytes.length - start,
+    });
+    if (need === 'none' || (need === 'short' && context.forwardingRoom.admitsShortCommands)) {
+      return this.#beginCommands(bytes.subarray(0, end), start, atOnce);
+    }
+    if (this.#claim.awaitRoom(atOnce)) return { end: start, replied: 0 };
+    context.statistics.add('overloads', 1);
+    this.replyNow(`-${noRoomForInput}\r\n`);
+    return { end, replied: 1 };
+  }
+
+  /** As `#runFrame`, for a command outside of a transaction that doesn't have to wait for room. */
+  #beginCommands(bytes: Uint8Array, start: number, atOnce: boolean): Ran | undefined {
+    const { end } = reader;
     if (reader.hasTooManyArguments) {
       return this.#beginSteps(bytes.subarray(start, end)) ? { end, replied: 0 } : undefined;
     }
@@ -132,12 +160,14 @@ export class AnyRunner extends CommandRunner implements Replier {
     if (replied !== undefined) return { end, replied };
     const command = this.#clusterCommand();
     if (command === undefined) return undefined;
-    const { allowance } = this.#options.context;
-    const release = reserveSearchArguments(allowance, reader.row()?.name ?? '', end - start);
+    const { allowance, engine } = this.#options.context;
+    const searchBytes = estimateSearch(reader, end - start);
+    const release = reserveSearchArguments(allowance, reader.row()?.name ?? '', searchBytes);
     if (release === undefined) {
       this.replyNow(`-${noRoomForArguments}\r\n`);
       return { end, replied: 1 };
     }
+    this.#claim.takeRoom(estimateClusterCommand(reader, engine, end - start));
     this.#runClusterCommand(command, release);
     return { end, replied: 0 };
   }
@@ -227,6 +257,7 @@ export class AnyRunner extends CommandRunner implements Replier {
     chunk.publish(context, reader, { bytes, countMax });
     const { count, end } = chunk;
     const running = this.#beginWaiting(count);
+    this.#claim.takeRoom(chunk.memoryBytes);
     chunk.countReceivers(this.#router, (replies) => this.#deliverOwn(replies, running));
     running.isHere = false;
     return { end, replied: this.blocked === undefined ? count : 0 };
@@ -262,9 +293,11 @@ export class AnyRunner extends CommandRunner implements Replier {
     if (this.#transactions.isOpen || row === undefined) return false;
     const running = this.#beginWaiting(1);
     running.isHere = false;
+    const stepBytes = estimateStep(reader, command.length);
     void runInSteps({ runner: this.#options, router: this.#router, row }, command).then((reply) =>
       this.#deliverOwn(reply, running),
     );
+    this.#claim.takeRoom(stepBytes);
     return true;
   }
 
@@ -285,6 +318,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       onReplies: (delivery) => this.#deliver(delivery, running),
     });
     running.isHere = false;
+    if (!running.isDone) this.#claim.takeRoom(chunk.memoryBytes);
     return this.blocked === 'waiting' ? 0 : running.count;
   }
 
@@ -303,13 +337,15 @@ export class AnyRunner extends CommandRunner implements Replier {
     if (client.replies === 'skip') client.replies = 'on';
     this.blocked = 'waiting';
     client.awaitsReplies = true;
-    return { count, silent, isHere: true };
+    return { count, silent, isHere: true, isDone: false };
   }
 
   #deliver({ replies, length, heldBytes, rest }: Delivery, running: Running): void {
     const { output, owner } = this.#options;
     const { silent, isHere, count } = running;
     const router = this.#router;
+    running.isDone = rest === undefined || owner.isClosed;
+    if (running.isDone) this.#claim.releaseRoom();
     if (owner.isClosed) {
       router.release(heldBytes);
       rest?.abandon();
@@ -337,6 +373,8 @@ export class AnyRunner extends CommandRunner implements Replier {
     const { waiting } = this.#options.client;
     if (waiting instanceof BlockingRequest) waiting.free();
     this.#transactions.end();
+    if (this.#rest !== undefined) this.#claim.releaseRoom();
+    this.#claim.markClosed();
     this.#rest?.abandon();
     this.#rest = undefined;
   }
@@ -371,4 +409,6 @@ interface Running {
   readonly silent: boolean;
   /** `run` is on the stack, and continues by itself. */
   isHere: boolean;
+  /** No more replies follow. */
+  isDone: boolean;
 }

@@ -62,6 +62,7 @@ const nothing = new Uint8Array(0);
 /** In the place of a node: the request contains a single read. */
 const alone = Number.NEGATIVE_INFINITY;
 const { anyChunksKept, anyChunkPartsKept } = forwardingLimits;
+const { partObjectBytes, requestObjectBytes, splitObjectBytes } = forwardingLimits;
 const { loopCopyBytesMax } = serverLimits;
 const free: ClientChunk[] = [];
 /** Buffer for merged replies. Longer ones get their own. */
@@ -70,6 +71,8 @@ const merged = Buffer.allocUnsafeSlow(forwardingLimits.anyRepliesBytes);
 export class ClientChunk {
   /** Number of commands of the client. */
   count = 0;
+  /** Estimate of the heap that the commands keep. `run` adds their requests. */
+  memoryBytes = 0;
   hasScript = false;
   /** Called when all commands have their replies. */
   onAnswered: (() => void) | undefined;
@@ -92,6 +95,7 @@ export class ClientChunk {
   /** Adds the command in the range [start, end). The bytes must not change before `run`. */
   add(bytes: Uint8Array, start: number, end: number, slot: number, writes: boolean): void {
     this.count++;
+    this.memoryBytes += end - start + partObjectBytes;
     if (this.#partCount === this.#parts.length) this.#parts.push(newPart());
     const added = this.#parts[this.#partCount++] as Part;
     added.bytes = bytes;
@@ -107,6 +111,7 @@ export class ClientChunk {
     this.#splits.push({ first: this.#partCount, command });
     for (const part of command.parts) {
       this.add(part.command, 0, part.command.length, part.slot, writes);
+      this.memoryBytes += part.command.length + 8 * part.places.length + splitObjectBytes;
     }
     this.count -= command.parts.length - 1;
   }
@@ -114,7 +119,9 @@ export class ClientChunk {
   /** Sends the commands to the leaders of their shards. The chunk ends with its last reply. */
   run(options: ChunkOptions): void {
     this.#options = options;
-    this.#send(this.#makeRequests(0));
+    const requests = this.#makeRequests(0);
+    this.memoryBytes += requests.length * requestObjectBytes;
+    this.#send(requests);
   }
 
   /** Makes requests of the parts from `first` on that have no reply. */
@@ -269,6 +276,7 @@ export class ClientChunk {
       part.replies = nothing;
     }
     this.count = 0;
+    this.memoryBytes = 0;
     this.hasScript = false;
     this.onAnswered = undefined;
     this.#partCount = 0;

@@ -36,6 +36,26 @@ export const forwardingLimits = {
    */
   anyChunksKept: 256,
   anyChunkPartsKept: 64,
+  /** The part of the heap for input that commands have while they wait for replies. Larger: transactions leave no room for input. */
+  forwardingHeapShare: 3 / 8,
+  /** The part of that room for short commands of closed connections. Beyond it, short commands wait like long ones. */
+  abandonedRoomShare: 1 / 4,
+  /** After this time, commands that still find no room are refused. Shorter: they don't outlast a failover. */
+  forwardingRoomPatienceMs: 15_000,
+  /** A command that keeps no more than this is a part of `connectionBytes`. So an outage of other shards doesn't delay it. */
+  shortForwardedBytes: 1792,
+  /** The JavaScript objects of a request, without promises. Smaller estimates let commands exceed the memory limit. */
+  requestObjectBytes: kibibyte,
+  /** The same for a question to a shard, with its promises. */
+  questionObjectBytes: 3 * kibibyte,
+  /** The same for a command of a chunk, or for a copied argument. */
+  partObjectBytes: 160,
+  /** What a part of a split command needs in addition. */
+  splitObjectBytes: 320,
+  /** Arguments of a search whose objects are a part of `connectionBytes`. SCAN with all options must fit. */
+  uncountedArguments: 8,
+  /** Memory at which a chunk takes no more commands. More: the last chunk exceeds the room further. */
+  anyChunkBytesMax: mebibyte,
   /** Commands of one chunk. More: a chunk uses too many numbers of a session. */
   anyChunkCommandsMax: 512,
   /**

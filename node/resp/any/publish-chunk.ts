@@ -47,6 +47,12 @@ export class PublishChunk {
     return this.#counts.length;
   }
 
+  /** Estimate of the heap until the replies. The question has two more copies of each name. */
+  get memoryBytes(): number {
+    const { partObjectBytes, requestObjectBytes } = forwardingLimits;
+    return 3 * this.#bytes + 2 * partObjectBytes * this.count + requestObjectBytes;
+  }
+
   /** Sends the messages of the next commands, up to one that does something else. */
   publish(
     { pubsub, statistics, time }: Pick<ConnectionContext, 'pubsub' | 'statistics' | 'time'>,

@@ -62,6 +62,7 @@ export function readChunk(
       if (writes) client.recordWrite(engine.shardOfSlot(slot));
     }
     at = reader.end;
+    if (chunk.memoryBytes >= forwardingLimits.anyChunkBytesMax) break;
   }
   return at;
 }

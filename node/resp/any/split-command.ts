@@ -76,6 +76,10 @@ const merges: ReadonlyMap<string, Merge> = new Map([
   ['MSETNX', lowestNumber],
 ]);
 
+/** Whether a command with so many arguments can have several parts. */
+export const canSplit = ({ name, firstKey, step }: CommandRow, count: number): boolean =>
+  count > firstKey + step && merges.has(name);
+
 /**
  * Splits a command of database 0. Returns undefined if it is not split: all its keys are in one slot, or it
  * needs them in one. Then the leader of the first key decides.

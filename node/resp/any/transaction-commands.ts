@@ -162,10 +162,14 @@ export class TransactionCommands {
   #readVersions(watched: WatchedKeys, keys: readonly Buffer[]): void {
     const { client, owner } = this.#options;
     const { database, protocol } = client;
+    // The keys need their memory until the reply, also if the client goes.
+    this.#watched = undefined;
     this.#replier.replyLater((onReply) => {
       watched.read(keys, {
         ...{ router: this.#router, protocol, database, isGone: () => owner.isClosed },
         onReply: (replies, heldBytes) => {
+          if (owner.isClosed) watched.free();
+          else this.#watched = watched;
           this.#isWatchLost ||= isErrorReply(replies);
           onReply(replies, heldBytes);
         },
@@ -177,8 +181,9 @@ export class TransactionCommands {
     const { client, context, owner } = this.#options;
     const { protocol, database } = client;
     const watched = this.#watched;
-    // Its commands need their memory until the reply, also if the client goes.
+    // Its commands and keys need their memory until the reply, also if the client goes.
     this.#transaction = undefined;
+    this.#watched = undefined;
     for (const slot of transaction.slots) client.recordWrite(context.engine.shardOfSlot(slot));
     this.#replier.replyLater((onReply) => {
       executeTransaction({
@@ -188,6 +193,7 @@ export class TransactionCommands {
         hasLeft: () => client.hasLeft,
         onReply: (replies, heldBytes) => {
           transaction.free();
+          watched?.free();
           onReply(replies, heldBytes);
         },
       });

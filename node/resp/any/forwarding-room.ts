@@ -1,0 +1,103 @@
+/**
+ * Bounds the heap of the commands that have begun on the port `any`, and wait for their replies. It is a part of the
+ * heap for input. While it is full, the next commands stay unparsed in the input of their connections, and begin in order.
+ *
+ * The last command can exceed the room, so each one fits. A command never needs more room after it has begun.
+ * Commands that can wait for ever have other bounds (waiting-memory.ts, long-searches.ts), so the room always empties.
+ */
+import type { ClientTime } from '../../runtime/client-time.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { InputAllowance } from '../input-allowance.ts';
+import { forwardingLimits } from './limits.ts';
+
+export interface ForwardingRoomOptions {
+  readonly allowance: InputAllowance;
+  readonly clock: Clock;
+  readonly time: ClientTime;
+}
+
+export interface RoomWaiter {
+  /** Called when there is room, or when the waiter has waited for too long. */
+  endWaitForRoom(): void;
+}
+
+const { forwardingHeapShare, abandonedRoomShare, forwardingRoomPatienceMs } = forwardingLimits;
+
+export class ForwardingRoom {
+  readonly #options: ForwardingRoomOptions;
+  readonly #bytesMax: number;
+  #bytes = 0;
+  /** The part of `#bytes` for short commands of closed connections. */
+  #abandonedBytes = 0;
+  /** In the order of their arrival, with its time in monotonic milliseconds. */
+  readonly #waiters = new Map<RoomWaiter, number>();
+  #isScheduled = false;
+
+  constructor(options: ForwardingRoomOptions) {
+    this.#options = options;
+    this.#bytesMax = Math.floor(options.allowance.heapBytesMax * forwardingHeapShare);
+  }
+
+  get isFull(): boolean {
+    return this.#bytes > 0 && (this.#bytes >= this.#bytesMax || this.#options.allowance.isHeapFull);
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
+  /** Whether short commands can begin without room. Otherwise clients could leave any number of them behind. */
+  get admitsShortCommands(): boolean {
+    return this.#abandonedBytes < this.#bytesMax * abandonedRoomShare;
+  }
+
+  /** Negative bytes give room back. */
+  countBytes(bytes: number): void {
+    const before = Math.min(this.#bytes, this.#bytesMax);
+    this.#bytes += bytes;
+    // One very long command must not take the heap in which the others wait.
+    this.#options.allowance.countForwarded(Math.min(this.#bytes, this.#bytesMax) - before);
+    this.#reportUse();
+    if (bytes < 0) this.#scheduleWaiters();
+  }
+
+  /** As `countBytes`, for the short command of a closed connection. */
+  countAbandoned(bytes: number): void {
+    this.#abandonedBytes += bytes;
+    this.countBytes(bytes);
+  }
+
+  addWaiter(waiter: RoomWaiter): void {
+    const { clock } = this.#options;
+    if (!this.#waiters.has(waiter)) this.#waiters.set(waiter, clock.monotonicMs());
+    this.#reportUse();
+    this.#scheduleWaiters();
+  }
+
+  removeWaiter(waiter: RoomWaiter): void {
+    this.#waiters.delete(waiter);
+    this.#reportUse();
+  }
+
+  #reportUse(): void {
+    this.#options.allowance.isForwarding = this.#bytes > 0 || this.hasWaiters;
+  }
+
+  #scheduleWaiters(): void {
+    if (this.#isScheduled || !this.hasWaiters) return;
+    this.#isScheduled = true;
+    this.#options.time.runLater(() => this.#wakeWaiters());
+  }
+
+  #wakeWaiters(): void {
+    const { clock, time } = this.#options;
+    this.#isScheduled = false;
+    for (const [waiter, sinceMs] of this.#waiters) {
+      if (this.isFull && clock.monotonicMs() - sinceMs < forwardingRoomPatienceMs) return;
+      this.removeWaiter(waiter);
+      waiter.endWaitForRoom();
+      if (time.isOver) break;
+    }
+    this.#scheduleWaiters();
+  }
+}

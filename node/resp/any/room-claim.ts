@@ -1,0 +1,71 @@
+/** The part of the forwarding room that one connection has, or waits for. It can outlive the connection. */
+import type { CommandRunner, RunnerOwner } from '../command-runner.ts';
+import type { ForwardingRoom, RoomWaiter } from './forwarding-room.ts';
+import { forwardingLimits } from './limits.ts';
+
+const { shortForwardedBytes } = forwardingLimits;
+
+export class RoomClaim implements RoomWaiter {
+  readonly #room: ForwardingRoom;
+  readonly #runner: CommandRunner;
+  readonly #owner: RunnerOwner;
+  #bytes = 0;
+  #isClosed = false;
+  /** The next command has waited already, so it comes before the other waiters. */
+  #hasTurn = false;
+  #isOverdue = false;
+
+  constructor(room: ForwardingRoom, runner: CommandRunner, owner: RunnerOwner) {
+    this.#room = room;
+    this.#runner = runner;
+    this.#owner = owner;
+  }
+
+  get hasRoom(): boolean {
+    return !this.#room.isFull && (this.#hasTurn || !this.#room.hasWaiters);
+  }
+
+  /** Lets the next command wait. Returns false if it can't. `atOnce`: the connection can't store it. */
+  awaitRoom(atOnce: boolean): boolean {
+    if (atOnce || this.#isOverdue) {
+      this.#room.removeWaiter(this);
+      return false;
+    }
+    this.#runner.blocked = 'later';
+    this.#room.addWaiter(this);
+    return true;
+  }
+
+  endWaitForRoom(): void {
+    if (this.#runner.blocked !== 'later') return;
+    this.#hasTurn = true;
+    this.#isOverdue = this.#room.isFull;
+    this.#runner.blocked = undefined;
+    this.#owner.advance();
+    this.#isOverdue = false;
+  }
+
+  /** Counts the commands that have begun, until `releaseRoom`. */
+  takeRoom(bytes: number): void {
+    this.#hasTurn = false;
+    this.#bytes = bytes;
+    this.#countClaim(bytes);
+  }
+
+  releaseRoom(): void {
+    if (this.#bytes > 0) this.#countClaim(-this.#bytes);
+    this.#bytes = 0;
+  }
+
+  /** From now on, the memory of the connection no longer covers a short command. */
+  markClosed(): void {
+    this.#room.removeWaiter(this);
+    this.#isClosed = true;
+    if (this.#bytes <= shortForwardedBytes) this.#room.countAbandoned(this.#bytes);
+  }
+
+  #countClaim(bytes: number): void {
+    if (this.#bytes > shortForwardedBytes) this.#room.countBytes(bytes);
+    else if (this.#isClosed) this.#room.countAbandoned(bytes);
+  }
+}
