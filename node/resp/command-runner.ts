@@ -104,6 +104,11 @@ export class CommandRunner {
     return this.#client.isDelayed || this.#context.waiting.isAsleep(this.#client.waiting);
   }
 
+  /** Whether the next command waits for the forwarding room. That can take so long that its client gives up. */
+  get waitsForRoom(): boolean {
+    return false;
+  }
+
   /** Whether too many messages wait for delivery, and the commands of this client can add more. */
   get #mustWaitForMessages(): boolean {
     const { notifications, pubsub } = this.#context;

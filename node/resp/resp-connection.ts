@@ -257,7 +257,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.#closingSinceMs !== 0) this.freeInput();
     else if (fromHeld) this.#held.drop(at);
     else if (at < end) this.#hold(this.#context.engine.view(base + at, end - at));
-    if (runner.blocked === 'later' && this.#closingSinceMs === 0) {
+    if (runner.blocked === 'later' && !runner.waitsForRoom && this.#closingSinceMs === 0) {
       // There may be no room for more input, and stored commands can no longer be refused.
       this.#socket.pause();
     }

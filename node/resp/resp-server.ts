@@ -422,6 +422,7 @@ export class RespServer {
     this.#brokenWaiters.closeBroken();
     this.#places.closeSurplus();
     this.#senders.check();
+    this.#context.forwardingRoom.scheduleWaiters();
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();

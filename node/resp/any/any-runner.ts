@@ -58,6 +58,10 @@ export class AnyRunner extends CommandRunner implements Replier {
     this.#claim = new RoomClaim(options.context.forwardingRoom, this, options.owner);
   }
 
+  override get waitsForRoom(): boolean {
+    return this.#options.context.forwardingRoom.isWaiter(this.#claim);
+  }
+
   override run(
     base: number,
     end: number,

@@ -4,6 +4,7 @@ import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
 import { encodeCommand } from './encode-command.ts';
+import { forwardingLimits } from './limits.ts';
 import type { RequestRouter } from './request-router.ts';
 
 const bounds = { inputBytes: 2 ** 18, outputBytes: 2 ** 23 };
@@ -17,7 +18,7 @@ async function until(isTrue: () => boolean): Promise<void> {
 /** The second node leads the key `a`, and answers nothing until `resume`. The first one leads `b`. */
 async function serveStalled() {
   const served = await serveAny(2, { shards: 2, bounds });
-  const { statistics } = served.nodes[0] as Served;
+  const { statistics, services } = served.nodes[0] as Served;
   const router = served.routers[1] as RequestRouter;
   const onRequest = router.onRequest.bind(router);
   const requests: Parameters<typeof onRequest>[] = [];
@@ -38,6 +39,14 @@ async function serveStalled() {
       client.command(...words);
       await until(() => statistics.sum('inputBytes') >= bytes);
       return client;
+    },
+    /** Lets the first node handle its pending events, and then moves its clock. */
+    async passTime(ms: number): Promise<void> {
+      const { clock, time } = services;
+      await (await this.sendCommand('PING')).line();
+      await time.nextTurn();
+      const { monotonicMs } = clock;
+      clock.monotonicMs = () => monotonicMs() + ms;
     },
     resume(): void {
       router.onRequest = onRequest;
@@ -88,4 +97,33 @@ describe('commands that wait for another node', () => {
       await until(() => node.statistics.sum('heldLocalBytes') === 0);
     });
   }
+});
+
+describe('a write that waits for room', () => {
+  async function sendBehindFullRoom(node: Awaited<ReturnType<typeof serveStalled>>) {
+    await node.sendCommand('EXISTS', ...keys);
+    await until(() => node.requests.length > 0);
+    return node.sendCommand('SET', 'b', 'old'.repeat(300));
+  }
+
+  it('is refused in time, also if nothing else happens', async () => {
+    await using node = await serveStalled();
+    const client = await sendBehindFullRoom(node);
+    await node.passTime(forwardingLimits.forwardingRoomPatienceMs);
+    expect(await client.line()).to.match(/^-BUSY/);
+    client.command('STRLEN', 'b');
+    expect(await client.line()).to.equal(':0');
+  });
+
+  it('does not overwrite a newer one after its client has given up', async () => {
+    await using node = await serveStalled();
+    const client = await sendBehindFullRoom(node);
+    client.socket.end();
+    expect(await (await node.sendCommand('SET', 'b', 'new')).line()).to.equal('+OK');
+    await node.passTime(1000);
+    node.resume();
+    const reply = await client.line();
+    expect(await (await node.sendCommand('STRLEN', 'b')).line()).to.equal(':3');
+    expect(reply).to.match(/^-BUSY/);
+  });
 });

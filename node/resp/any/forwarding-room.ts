@@ -18,7 +18,7 @@ export interface ForwardingRoomOptions {
 
 export interface RoomWaiter {
   /** Called when there is room, or when the waiter has waited for too long. */
-  endWaitForRoom(): void;
+  endWaitForRoom(waitedMs: number): void;
 }
 
 const { forwardingHeapShare, abandonedRoomShare, forwardingRoomPatienceMs } = forwardingLimits;
@@ -58,7 +58,7 @@ export class ForwardingRoom {
     // One very long command must not take the heap in which the others wait.
     this.#options.allowance.countForwarded(Math.min(this.#bytes, this.#bytesMax) - before);
     this.#reportUse();
-    if (bytes < 0) this.#scheduleWaiters();
+    if (bytes < 0) this.scheduleWaiters();
   }
 
   /** As `countBytes`, for the short command of a closed connection. */
@@ -71,7 +71,11 @@ export class ForwardingRoom {
     const { clock } = this.#options;
     if (!this.#waiters.has(waiter)) this.#waiters.set(waiter, clock.monotonicMs());
     this.#reportUse();
-    this.#scheduleWaiters();
+    this.scheduleWaiters();
+  }
+
+  isWaiter(waiter: RoomWaiter): boolean {
+    return this.#waiters.has(waiter);
   }
 
   removeWaiter(waiter: RoomWaiter): void {
@@ -83,7 +87,8 @@ export class ForwardingRoom {
     this.#options.allowance.isForwarding = this.#bytes > 0 || this.hasWaiters;
   }
 
-  #scheduleWaiters(): void {
+  /** Each tick calls this too, because no event reports overdue waiters, or heap that other input has freed. */
+  scheduleWaiters(): void {
     if (this.#isScheduled || !this.hasWaiters) return;
     this.#isScheduled = true;
     this.#options.time.runLater(() => this.#wakeWaiters());
@@ -93,11 +98,12 @@ export class ForwardingRoom {
     const { clock, time } = this.#options;
     this.#isScheduled = false;
     for (const [waiter, sinceMs] of this.#waiters) {
-      if (this.isFull && clock.monotonicMs() - sinceMs < forwardingRoomPatienceMs) return;
+      const waitedMs = clock.monotonicMs() - sinceMs;
+      if (this.isFull && waitedMs < forwardingRoomPatienceMs) return;
       this.removeWaiter(waiter);
-      waiter.endWaitForRoom();
+      waiter.endWaitForRoom(waitedMs);
       if (time.isOver) break;
     }
-    this.#scheduleWaiters();
+    this.scheduleWaiters();
   }
 }

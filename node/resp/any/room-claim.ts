@@ -1,5 +1,7 @@
 /** The part of the forwarding room that one connection has, or waits for. It can outlive the connection. */
-import type { CommandRunner, RunnerOwner } from '../command-runner.ts';
+import { serverLimits } from '../../runtime/limits.ts';
+import type { CommandRunner, RunnerOptions } from '../command-runner.ts';
+import { noRoomForInput } from '../input-allowance.ts';
 import type { ForwardingRoom, RoomWaiter } from './forwarding-room.ts';
 import { forwardingLimits } from './limits.ts';
 
@@ -8,14 +10,14 @@ const { shortForwardedBytes } = forwardingLimits;
 export class RoomClaim implements RoomWaiter {
   readonly #room: ForwardingRoom;
   readonly #runner: CommandRunner;
-  readonly #owner: RunnerOwner;
+  readonly #owner: RunnerOptions['owner'];
   #bytes = 0;
   #isClosed = false;
   /** The next command has waited already, so it comes before the other waiters. */
   #hasTurn = false;
   #isOverdue = false;
 
-  constructor(room: ForwardingRoom, runner: CommandRunner, owner: RunnerOwner) {
+  constructor(room: ForwardingRoom, runner: CommandRunner, owner: RunnerOptions['owner']) {
     this.#room = room;
     this.#runner = runner;
     this.#owner = owner;
@@ -36,8 +38,13 @@ export class RoomClaim implements RoomWaiter {
     return true;
   }
 
-  endWaitForRoom(): void {
+  endWaitForRoom(waitedMs: number): void {
     if (this.#runner.blocked !== 'later') return;
+    if (this.#owner.client.hasLeft && waitedMs > serverLimits.abandonedWriteMs) {
+      // The client has given up, and its newer writes can have passed these commands.
+      this.#owner.fail(noRoomForInput);
+      return;
+    }
     this.#hasTurn = true;
     this.#isOverdue = this.#room.isFull;
     this.#runner.blocked = undefined;
