@@ -80,7 +80,7 @@ export const limits = {
    */
   leavingPodSparedMs: 300_000,
   /** Only copies wait this long for the room of a leaving or evicted pod that restarts. It may have to pull an image. */
-  leavingPodAwaitedMs: 300_000,
+  restartingPodAwaitedMs: 300_000,
   /** A drain gets this time to evict an empty pod whose room is needed. Then the operator recreates the pod. */
   emptyPodSparedMs: 60_000,
 

@@ -107,7 +107,7 @@ describe('a new template while nodes leave', () => {
       await world.settle();
       expect(listOutdated()).to.deep.equal(['demo-3']);
       expect(world.reasonOf('Ready')).to.equal('ReplacingNodes');
-      world.offsetMs += limits.leavingPodAwaitedMs;
+      world.offsetMs += limits.restartingPodAwaitedMs;
       await world.settle();
       if ('persistence' in spec) expect(listOutdated()).to.deep.equal([]);
       else expect(world.reasonOf('Ready')).to.equal('AwaitingDataLossAcceptance');

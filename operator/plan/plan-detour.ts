@@ -79,7 +79,7 @@ function isReturning(
   const mayGiveRoom = evacuated.has(node.name) ? evacuated.size > 1 : node.isLeaving;
   const sinceMs = awaySinceMs(context, node);
   if (sinceMs === undefined || !mayGiveRoom || !isKept(observed, node)) return false;
-  const leftMs = sinceMs + limits.leavingPodAwaitedMs - nowMs;
+  const leftMs = sinceMs + limits.restartingPodAwaitedMs - nowMs;
   if (leftMs > 0) requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
   return leftMs > 0;
 }

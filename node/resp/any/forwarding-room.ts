@@ -3,7 +3,8 @@
  * heap for input. While it is full, the next commands stay unparsed in the input of their connections, and begin in order.
  *
  * The last command can exceed the room, so each one fits. A command never needs more room after it has begun.
- * Commands that can wait for ever have other bounds (waiting-memory.ts, long-searches.ts), so the room always empties.
+ * Commands that can wait for ever have other bounds (waiting-memory.ts, long-searches.ts).
+ * But a client that reads its replies slowly keeps its part, so waiters have a time limit.
  */
 import type { ClientTime } from '../../runtime/client-time.ts';
 import type { Clock } from '../../runtime/clock.ts';
