@@ -63,6 +63,11 @@ export class ConnectionPlaces {
     for (const name of this.#waiting.ofAddress(address)) this.#close(name);
   }
 
+  /** Returns the accepted socket, or undefined if it is closed. */
+  findSocket(peer: Peer): Socket | undefined {
+    return this.#open.get(nameOf(peer));
+  }
+
   watchSession(session: Http2Session): void {
     const name = nameOf(session.socket);
     if (this.#open.has(name)) this.#sessions.set(name, { session });

@@ -41,6 +41,7 @@ import {
   tunnelBufferBytes,
 } from './limits.ts';
 import { decodeLater, paceCall } from './pace-calls.ts';
+import { ReadPace } from './read-pace.ts';
 import { reflectionService, ServiceV1, ServiceV1alpha } from './reflection-service.ts';
 import { screenCalls } from './screen-calls.ts';
 import { StrangerFloods } from './stranger-floods.ts';
@@ -180,9 +181,12 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     readsRequests: (path) => !path.startsWith(ownServices),
     onFlood: (address) => places.closeStrangers(address),
   });
+  const pace = new ReadPace(monotonicMs);
   http2ServerOf(server).on('session', (session) => {
     places.watchSession(session);
     floods.watchSession(session);
+    const socket = places.findSocket(session.socket);
+    if (socket !== undefined) pace.watchSession(session, socket);
   });
   screenCalls(http2ServerOf(server), options.onFault);
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);

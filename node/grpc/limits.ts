@@ -140,6 +140,13 @@ export const gzipRatioMax = 1032;
 export const connectionWindowBytes = MiB;
 export const callWindowBytes = MiB / 4;
 /**
+ * Time for reading all connections in one turn of the event loop. The current read of up to 64 KiB is completed. Longer:
+ * heartbeats are later. Shorter: ordinary clients with long values are paused on a busy host.
+ */
+export const readTurnMs = 50;
+/** How often a paused connection checks whether its write still waits. Shorter: clients that read nothing cost more time. */
+export const blockedWriteCheckMs = 20;
+/**
  * Bytes of the names and values of a call's headers. A connection can have many calls, and each
  * keeps its headers.
  */

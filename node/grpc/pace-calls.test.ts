@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import {
   BatchRequest,
@@ -9,6 +11,7 @@ import { describe, it } from 'mocha';
 import { serverLimits } from '../runtime/limits.ts';
 import { batchSliceAppends } from './limits.ts';
 import { callUnary, makeTopology, startGrpcHarness } from './testing/grpc-harness.ts';
+import { headersOf } from './testing/http2-frames.ts';
 import { batchOf, bytes, many, none, op } from './testing/key-value-fixture.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
@@ -113,6 +116,19 @@ describe('gRPC calls that arrive at once', () => {
     } finally {
       BatchRequest.decode = decode;
     }
+  });
+
+  it('do not wait for a turn if they end without a request', async () => {
+    let nowMs = 0;
+    // No task ever has its turn.
+    await using harness = await startGrpcHarness(new MemoryEngine({ shards: 4 }).asEngine(), {
+      workMs: () => (nowMs += serverLimits.laterTurnMsMax),
+    });
+    const session = connect(`http://${harness.address}`);
+    const call = session.request(headersOf(KeyValueService.get.path)).end();
+    const [headers] = await once(call, 'response');
+    session.destroy();
+    expect(headers).to.include({ 'grpc-status': `${status.UNIMPLEMENTED}` });
   });
 
   it('can have a request that is malformed', async () => {

@@ -50,10 +50,12 @@ export function paceCall(
     if (time.isOver) time.runLater(task);
     else task();
   };
+  let hasRequest = false;
   return new ServerInterceptingCall(call, {
     start: (next) =>
       next({
         onReceiveMessage: (message: unknown, receive) => {
+          hasRequest = true;
           if (!(message instanceof EncodedRequest)) return receive(message);
           runInTime(() => {
             let request: unknown;
@@ -68,8 +70,8 @@ export function paceCall(
             receive(request);
           });
         },
-        // Most handlers start at the end of the request.
-        onReceiveHalfClose: runInTime,
+        // Most handlers start at the end of the request. Abandoned calls start none, and must not delay other tasks.
+        onReceiveHalfClose: (end) => (hasRequest ? runInTime(end) : end()),
       }),
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Closes connections without a login that send a flood of calls, messages or frames. Node.js handles everything that has
- * arrived in one turn of the event loop, and so a flood would delay heartbeats. The interceptors of grpc-js see no frames, and
+ * Closes connections without a login that send a flood of calls, messages or frames. A flood would
+ * take the time of users. The interceptors of grpc-js see no frames, and
  * no calls of unknown methods. So this listens to Node.js.
  */
 import type {
@@ -18,8 +18,7 @@ import {
   strangerPeriodMs,
   strangerSweepMs,
 } from './limits.ts';
-
-const frameEvents = ['goaway', 'ping', 'remoteSettings'] as const;
+import { frameEvents } from './read-pace.ts';
 
 export interface StrangerFloodsOptions {
   /** Whether this connection needs a login, and has none. */

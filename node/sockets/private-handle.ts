@@ -60,15 +60,19 @@ export const streamBinding = bindingOf(process as { binding?: (name: string) => 
  * handle has another shape.
  */
 export function takeHandle(socket: Socket): TcpHandle | undefined {
-  const owner = socket as unknown as { _handle: (TcpHandle & Record<string, unknown>) | null };
-  const handle = owner._handle;
+  const handle = peekHandle(socket);
+  if (handle !== undefined) Reflect.set(socket, '_handle', null);
+  return handle;
+}
+
+/** Like `takeHandle`, but the socket keeps its handle. */
+export function peekHandle(socket: Socket): TcpHandle | undefined {
+  const handle: (TcpHandle & Record<string, unknown>) | null = Reflect.get(socket, '_handle');
   if (handle === null || typeof handle !== 'object') return undefined;
   const isKnown =
     methods.every((method) => typeof handle[method] === 'function') &&
     typeof handle.writeQueueSize === 'number';
-  if (!isKnown) return undefined;
-  owner._handle = null;
-  return handle;
+  return isKnown ? handle : undefined;
 }
 
 /** The part of a TCP handle that shows the state of its connection. It stays valid below TLS. */

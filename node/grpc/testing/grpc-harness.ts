@@ -56,6 +56,7 @@ export async function startGrpcHarness(
     isReplicated = false,
     users = new UserDirectory(),
     workMs = (): number => Math.floor(performance.now()),
+    monotonicMs = (): number => Math.floor(performance.now()),
   } = {},
 ): Promise<GrpcHarness> {
   const faults: unknown[] = [];
@@ -73,7 +74,7 @@ export async function startGrpcHarness(
   const asked = Promise.withResolvers<void>();
   const listeners = new Set<() => void>();
   let current: Topology | undefined;
-  const clock = { nowMs: () => Date.now(), monotonicMs: () => Math.floor(performance.now()) };
+  const clock = { nowMs: () => Date.now(), monotonicMs };
   const server = await startGrpcServer({
     users,
     engine,
