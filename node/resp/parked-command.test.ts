@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { ParkReason, type Serving } from '../engine/types.ts';
+import { ClientTime } from '../runtime/client-time.ts';
 import { serverLimits } from '../runtime/limits.ts';
+import { Turn } from '../runtime/turn.ts';
 import { ParkedCommand } from './parked-command.ts';
 import type { ConnectionContext } from './resp-context.ts';
 
@@ -19,6 +21,17 @@ interface Delays {
 }
 type Reason = Parameters<ParkedCommand['park']>[1];
 
+function makeContext(monotonicMs: () => number, serving: () => Serving): ConnectionContext {
+  return {
+    clock: { monotonicMs },
+    engine: { serving },
+    parking: { park: () => true },
+    settings: () => ({ promiseMilliseconds: promiseMs }),
+    time: { runWoken: (_: number, task: () => void) => task() },
+    totals: { sum: () => 0 },
+  } as unknown as ConnectionContext;
+}
+
 /** Lets a write wait for a shard that it never gets. Returns its error, and how long it has waited. */
 function waitBehindBatch(
   servingAt: (waitedMs: number) => Serving,
@@ -27,13 +40,10 @@ function waitBehindBatch(
   const startMs = 1;
   let nowMs = startMs;
   let error: string | undefined;
-  const context = {
-    clock: { monotonicMs: () => nowMs },
-    engine: { serving: () => servingAt(nowMs - startMs) },
-    parking: { park: () => true },
-    settings: () => ({ promiseMilliseconds: promiseMs }),
-    totals: { sum: () => 0 },
-  } as unknown as ConnectionContext;
+  const context = makeContext(
+    () => nowMs,
+    () => servingAt(nowMs - startMs),
+  );
   const command: ParkedCommand = new ParkedCommand(context, {
     heldBytes: 0,
     retryParked: () => {
@@ -59,6 +69,31 @@ function waitBehindBatch(
 }
 
 describe('a write behind a slow batch', () => {
+  it('gets its shard, even if each batch ends in a turn without time for clients', () => {
+    let nowMs = 1;
+    const clock = { monotonicMs: () => nowMs };
+    const time = new ClientTime({ clock, turn: new Turn() });
+    let hasRun = false;
+    const command = new ParkedCommand(
+      { ...makeContext(clock.monotonicMs, isolated), time },
+      {
+        heldBytes: 0,
+        retryParked: () => {
+          hasRun = !time.isOver;
+        },
+        replaceParked: () => false,
+        refuseParked: () => undefined,
+      },
+    );
+    expect(time.isOver).to.equal(false);
+    for (const runs of [false, true]) {
+      command.park(0, ParkReason.Frozen);
+      nowMs += serverLimits.overdueMs / 2;
+      command.wake();
+      expect(hasRun).to.equal(runs);
+    }
+  });
+
   it('waits longer while the leader gets new promises', () => {
     const outcome = waitBehindBatch((ms) => ({ ...leader, readUntilMs: ms + promiseMs }));
     expect(outcome).to.deep.equal({

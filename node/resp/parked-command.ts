@@ -79,7 +79,7 @@ export class ParkedCommand implements Parked {
 
   wake(): void {
     this.#wokenMs = this.#context.clock.monotonicMs();
-    this.#owner.retryParked();
+    this.#context.time.runWoken(this.#sinceMs, () => this.#owner.retryParked());
   }
 
   /** An error only helps the client if another node can do better. Slow disks and busy hosts are no such case. */

@@ -13,7 +13,8 @@ function makeTime(): { time: ClientTime; pass: (ms: number) => void } {
   return { time, pass };
 }
 
-const { clientTurnMs, laterTurnMs, longCommandMs } = serverLimits;
+const { clientTurnMs, laterTurnMs, laterTurnMsMax, longCommandMs, overdueMs, overtimeMs } =
+  serverLimits;
 
 describe('time of clients', () => {
   it('ends when it is used up, and begins again in the next turn', async () => {
@@ -42,6 +43,45 @@ describe('time of clients', () => {
       seen.push('|');
     }
     expect(seen.join('').replace(/\|+/g, '|').replace(/^\|/, '')).to.equal('ab|cd|ef|');
+  });
+
+  it('grows for waiting tasks while other work makes each turn slow', async () => {
+    const { time, pass } = makeTime();
+    let usedMs = 0;
+    for (let count = 0; count < 100; count++) {
+      time.runLater(() => {
+        usedMs += longCommandMs;
+        pass(longCommandMs);
+      });
+    }
+    const used: number[] = [];
+    for (const otherMs of [0, 1_000, 0, 40, 40, 1_000, 1_000, 0]) {
+      usedMs = 0;
+      pass(otherMs);
+      await new Promise(setImmediate);
+      used.push(usedMs);
+    }
+    const [one, share] = [longCommandMs, 40 - serverLimits.slowTurnMs];
+    expect(used).to.deep.equal([one, one, one, one, share, share, laterTurnMsMax, one]);
+  });
+
+  it('is extended only for overdue commands, and only up to a limit in each turn', async () => {
+    const { time, pass } = makeTime();
+    pass(overdueMs);
+    for (let turn = 0; turn < 2; turn++) {
+      expect(time.isOver).to.equal(false);
+      pass(clientTurnMs);
+      const ran: boolean[] = [];
+      for (const sinceMs of [1000 + overdueMs, 1000, 1000, 1000]) {
+        time.runWoken(sinceMs, () => {
+          ran.push(!time.isOver);
+          pass(overtimeMs / 2);
+        });
+        expect(time.isOverAfter(0)).to.equal(true);
+      }
+      expect(ran).to.deep.equal([false, true, true, false]);
+      await new Promise(setImmediate);
+    }
   });
 
   it('gives the next turn to waiting tasks after a long command', async () => {

@@ -2,7 +2,7 @@
  * Limits the time that clients get in one turn of a thread's event loop. Work that does not fit
  * continues in the next turns, in order of arrival. Between two turns, the thread reads messages of
  * other nodes and runs its timers. So client requests delay heartbeats and promises by at most this
- * time.
+ * time. On an overloaded thread, work that has waited gets some more (`runWoken`, `timeForWaiting`).
  */
 import type { Clock } from './clock.ts';
 import { serverLimits } from './limits.ts';
@@ -26,6 +26,12 @@ export class ClientTime {
   /** The last result of `isOver`, and the bytes of commands and replies since then. */
   #wasOver = false;
   #bytes = 0;
+  /** When the time for overdue commands ends in this turn, monotonic milliseconds; 0: none has run. */
+  #overtimeEndMs = 0;
+  /** A command of this length ends the current time. */
+  #longMs: number = serverLimits.longCommandMs;
+  /** Set if the last turn had no time for some tasks. `otherMs`: how long other work had taken before that. */
+  #backlog: { readonly sinceMs: number; readonly otherMs: number } | undefined;
 
   constructor({ clock, turn }: { clock: Pick<Clock, 'monotonicMs'>; turn: Turn }) {
     this.#clock = clock;
@@ -42,7 +48,7 @@ export class ClientTime {
 
   #readClock(): number {
     const nowMs = this.#clock.monotonicMs();
-    this.#wasLong ||= nowMs - this.#readMs >= serverLimits.longCommandMs;
+    this.#wasLong ||= nowMs - this.#readMs >= this.#longMs;
     this.#readMs = nowMs;
     return nowMs;
   }
@@ -89,16 +95,48 @@ export class ClientTime {
     return new Promise((resolve) => this.runLater(resolve));
   }
 
+  /**
+   * Runs a command whose shard is available again, and which has waited since `sinceMs` (monotonic). An overdue one gets
+   * time of its own. Otherwise a busy thread could postpone it each time, until another writer has taken the shard.
+   */
+  runWoken(sinceMs: number, task: () => void): void {
+    const nowMs = this.#clock.monotonicMs();
+    const isOverdue = nowMs - sinceMs >= serverLimits.overdueMs && this.isOver;
+    if (isOverdue) this.#overtimeEndMs ||= nowMs + serverLimits.overtimeMs;
+    if (isOverdue && nowMs < this.#overtimeEndMs) this.#runInOvertime(task);
+    else task();
+  }
+
+  #runInOvertime(task: () => void): void {
+    const [overMs, wasLong, isReserved] = [this.#overMs, this.#wasLong, this.#isReserved];
+    this.#wasOver = this.#wasLong = this.#isReserved = false;
+    this.#bytes = 0;
+    this.#beginTurn(serverLimits.longCommandMs);
+    try {
+      task();
+    } finally {
+      [this.#overMs, this.#wasLong, this.#isReserved] = [overMs, wasLong, isReserved];
+      this.#wasOver = true;
+    }
+  }
+
   async #runWaiting(): Promise<void> {
+    const backlog = this.#backlog;
+    const otherMs = backlog === undefined ? 0 : this.#clock.monotonicMs() - backlog.sinceMs;
+    // One slow turn can be a pause of the thread, so the shorter of two counts.
+    const forMs = timeForWaiting(Math.min(otherMs, backlog?.otherMs ?? 0));
+    this.#beginTurn(forMs);
+    this.#longMs = Math.max(forMs, serverLimits.longCommandMs);
     // Tasks that are added during this loop wait for the next turn.
-    this.#beginTurn(serverLimits.laterTurnMs);
-    for (let left = this.#waiting.length; left > 0 && !this.isOver; left--) {
+    let left = this.#waiting.length;
+    for (; left > 0 && !this.isOver; left--) {
       this.#waiting.shift()?.();
       // Code that awaited `nextTurn` runs first, as far as it can: `nextTick` fires when no promise
       // callback is left.
       await undefined;
       await new Promise<void>((resolve) => process.nextTick(resolve));
     }
+    this.#backlog = left > 0 ? { sinceMs: this.#readMs, otherMs } : undefined;
     this.#endTurn();
     if (this.#waiting.length > 0) this.#requestRun();
   }
@@ -110,7 +148,15 @@ export class ClientTime {
 
   #endTurn(): void {
     this.#overMs = 0;
+    this.#overtimeEndMs = 0;
+    this.#longMs = serverLimits.longCommandMs;
     this.#wasLong = false;
     this.#wasOver = false;
   }
+}
+
+/** Replication and reads can take `otherMs` in each turn. With a fixed time, some hundred tasks would then wait for seconds. */
+function timeForWaiting(otherMs: number): number {
+  const { laterTurnMs, laterTurnMsMax, slowTurnMs } = serverLimits;
+  return Math.max(laterTurnMs, Math.min(otherMs - slowTurnMs, laterTurnMsMax));
 }

@@ -376,11 +376,19 @@ export const serverLimits = {
    * longer beside busy clients.
    */
   laterTurnMs: 1,
+  /** If other work takes longer in each turn, that part grows by as much. Smaller: ordinary turns become longer. */
+  slowTurnMs: 10,
+  /** It grows at most to this time. Larger: heartbeats are later. */
+  laterTurnMsMax: 50,
   /**
    * After a single command of this length, all others wait for the next turn, because they can take as long. Shorter:
    * ordinary calls of the engine, which take about 1 ms, would end the turn.
    */
   longCommandMs: 2,
+  /** A command that has waited this long for its shard is overdue. Shorter: ordinary load makes turns longer. */
+  overdueMs: 250,
+  /** Further time in a turn, in which overdue commands can begin. Larger: heartbeats are later. */
+  overtimeMs: 20,
   /** Bytes of short commands and replies between two reads of the clock: about 0.2 ms of work. */
   clockBytes: 16 * kibibyte,
   /** Bytes of short commands that take as long as one unit of the engine's work: about 0.5 µs. */

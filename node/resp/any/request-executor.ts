@@ -103,6 +103,7 @@ interface ExecutionOptions {
 
 class Execution implements Parked, Holder {
   parkedUntilMs = 0;
+  #parkedSinceMs = 0;
   readonly #options: ExecutionOptions;
   /** Length of the commands that were executed. */
   #at = 0;
@@ -167,7 +168,7 @@ class Execution implements Parked, Holder {
   };
 
   wake(): void {
-    this.#resume();
+    this.#options.context.time.runWoken(this.#parkedSinceMs, this.#resume);
   }
 
   giveUp(): void {
@@ -447,7 +448,8 @@ class Execution implements Parked, Holder {
     const { engine, clock, parking, promiseMs } = this.#options.context;
     if (this.parkedUntilMs === 0) {
       const promises = patiencePromises(engine.serving(shard));
-      this.parkedUntilMs = clock.monotonicMs() + promiseMs() * promises;
+      this.#parkedSinceMs = clock.monotonicMs();
+      this.parkedUntilMs = this.#parkedSinceMs + promiseMs() * promises;
     }
     this.#waitsForMemory = reason === ParkReason.Memory;
     if (this.#waitsForMemory) {
