@@ -342,6 +342,9 @@ export class CommandRunner {
     this.blocked = undefined;
   }
 
+  /** Counts the commands that have begun behind the long reply. Only the port `any` has them. */
+  countRest(_isChoked: boolean): void {}
+
   /** The client has taken the long reply. */
   finishSending(): void {
     this.blocked = undefined;

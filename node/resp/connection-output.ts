@@ -43,6 +43,8 @@ export class ConnectionOutput implements Recipient, Subscriber {
   #readBytes = 0;
   /** The unsent bytes of the socket stay in the arena, so they count as no extra memory. */
   #isUnsentInArena = false;
+  /** Heap of the commands that can't continue until the choked client reads. */
+  #commandBytes = 0;
   /** Copies of the last output of a choked client, which the socket gets in one write. */
   #tail: Buffer[] | undefined;
   /** Only for clients that get messages. */
@@ -263,11 +265,17 @@ export class ConnectionOutput implements Recipient, Subscriber {
     return false;
   }
 
+  /** Counts the heap of commands like unsent replies, until the choked client reads. This can disconnect it. */
+  countStalledCommands(bytes: number): void {
+    this.#commandBytes = bytes;
+    if (!this.isClosed) this.#countUnsent();
+  }
+
   /** Reports the memory of a choked client. This can disconnect it. */
   #countUnsent(): void {
     const inSocket = this.#isUnsentInArena ? 0 : this.#socket.unsentBytes;
     const waiting = memoryOf(this.#tail ?? []) + (this.#pushes?.memoryBytes ?? 0);
-    this.#context.unsent.set(this, inSocket + waiting);
+    this.#context.unsent.set(this, inSocket + waiting + this.#commandBytes);
   }
 
   /**
@@ -287,6 +295,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
   /** The kernel has accepted everything that was written. */
   onSent(): void {
     this.#choked = false;
+    this.#commandBytes = 0;
     this.#context.unsent.delete(this);
     this.#context.outbox.releaseBuffer(this);
     this.#writeTail();

@@ -412,9 +412,11 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (this.#output.sendLongValue()) {
       this.#runner.finishSending();
       this.advance();
-    } else if (this.#output.chokedSinceMs === 0) {
-      this.#context.time.runLater(() => this.sendLongValue());
+      return;
     }
+    const isChoked = this.#output.chokedSinceMs !== 0;
+    this.#runner.countRest(isChoked);
+    if (!isChoked) this.#context.time.runLater(() => this.sendLongValue());
   }
 
   // Closing.

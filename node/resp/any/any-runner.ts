@@ -383,6 +383,16 @@ export class AnyRunner extends CommandRunner implements Replier {
     this.#rest = undefined;
   }
 
+  /** A client that doesn't read decides how long its commands wait. So they must not keep the room of others. */
+  override countRest(isChoked: boolean): void {
+    if (this.#rest === undefined) return;
+    const { memoryBytes } = this.#rest;
+    if (isChoked) {
+      this.#claim.releaseRoom();
+      this.#options.output.countStalledCommands(memoryBytes);
+    } else this.#claim.takeRoom(memoryBytes);
+  }
+
   /** Continues with the commands that have no replies yet, now that the client has read the others. */
   override finishSending(): void {
     const rest = this.#rest;
@@ -394,6 +404,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       return;
     }
     this.blocked = 'waiting';
+    this.#claim.takeRoom(rest.memoryBytes);
     rest.continue();
   }
 }

@@ -62,7 +62,7 @@ const nothing = new Uint8Array(0);
 /** In the place of a node: the request contains a single read. */
 const alone = Number.NEGATIVE_INFINITY;
 const { anyChunksKept, anyChunkPartsKept } = forwardingLimits;
-const { partObjectBytes, requestObjectBytes, splitObjectBytes } = forwardingLimits;
+const { partObjectBytes, requestObjectBytes, splitObjectBytes, splitPlaceBytes } = forwardingLimits;
 const { loopCopyBytesMax } = serverLimits;
 const free: ClientChunk[] = [];
 /** Buffer for merged replies. Longer ones get their own. */
@@ -111,7 +111,8 @@ export class ClientChunk {
     this.#splits.push({ first: this.#partCount, command });
     for (const part of command.parts) {
       this.add(part.command, 0, part.command.length, part.slot, writes);
-      this.memoryBytes += part.command.length + 8 * part.places.length + splitObjectBytes;
+      this.memoryBytes +=
+        part.command.length + splitPlaceBytes * part.places.length + splitObjectBytes;
     }
     this.count -= command.parts.length - 1;
   }

@@ -11,7 +11,8 @@ import { forwardingLimits } from './limits.ts';
 import { publishes } from './publish-chunk.ts';
 import { canSplit } from './split-command.ts';
 
-const { partObjectBytes, questionObjectBytes, splitObjectBytes, stepKeys } = forwardingLimits;
+const { partObjectBytes, questionObjectBytes, splitObjectBytes, splitPlaceBytes, stepKeys } =
+  forwardingLimits;
 
 /**
  * Returns how much of the forwarding room the command needs. `inputBytes` includes the commands behind it, because
@@ -47,6 +48,11 @@ export function estimateClusterCommand(
   if (row === undefined || canWaitForHours(row.name)) return forwardingLimits.shortForwardedBytes;
   const questions = takesSteps(row) ? 1 : engine.shardNumbers().length;
   return 2 * length + reader.count * partObjectBytes + questions * questionObjectBytes;
+}
+
+/** For a command of `length` bytes before it is split. Each argument can become a part. */
+export function estimateSplit({ count }: CommandReader, length: number): number {
+  return 2 * length + count * (partObjectBytes + splitObjectBytes + splitPlaceBytes);
 }
 
 /** For the arguments of a search of `length` bytes. */

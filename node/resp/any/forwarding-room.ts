@@ -4,7 +4,9 @@
  *
  * The last command can exceed the room, so each one fits. A command never needs more room after it has begun.
  * Commands that can wait for ever have other bounds (waiting-memory.ts, long-searches.ts).
- * But a client that reads its replies slowly keeps its part, so waiters have a time limit.
+ *
+ * While a client doesn't read, its commands count as unsent replies instead (unsent-replies.ts). They return without waiting,
+ * because others can need the memory of their replies. No new command begins until that excess has gone.
  */
 import type { ClientTime } from '../../runtime/client-time.ts';
 import type { Clock } from '../../runtime/clock.ts';

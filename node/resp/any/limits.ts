@@ -52,9 +52,11 @@ export const forwardingLimits = {
   partObjectBytes: 160,
   /** What a part of a split command needs in addition. */
   splitObjectBytes: 320,
+  /** The position of a key in such a part: one number in an array. */
+  splitPlaceBytes: 8,
   /** Arguments of a search whose objects are a part of `connectionBytes`. SCAN with all options must fit. */
   uncountedArguments: 8,
-  /** Memory at which a chunk takes no more commands. More: the last chunk exceeds the room further. */
+  /** Memory of a chunk with several commands. More: it can exceed the bound of unsent replies, and its client is disconnected. */
   anyChunkBytesMax: mebibyte,
   /** Commands of one chunk. More: a chunk uses too many numbers of a session. */
   anyChunkCommandsMax: 512,

@@ -5,13 +5,14 @@ import type { RunnerOptions } from '../command-runner.ts';
 import { fits } from '../commands/command.ts';
 import { waitingTimeMs } from './blocking-request.ts';
 import type { ClientChunk } from './client-chunk.ts';
+import { estimateSplit } from './command-memory.ts';
 import { CommandReader } from './command-reader.ts';
 import { takesSteps } from './copy-databases.ts';
 import { readSha, rememberScript, withSource } from './forwarded-scripts.ts';
 import { forwardingLimits } from './limits.ts';
 import { publishes } from './publish-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
-import { splitCommand } from './split-command.ts';
+import { canSplit, splitCommand } from './split-command.ts';
 
 const reader = new CommandReader();
 
@@ -39,6 +40,11 @@ export function readChunk(
     if (publishes(reader)) break;
     // WATCH has keys, but concerns the connection.
     if (row.group === 'transactions' || takesSteps(row)) break;
+    const maySplit = database === 0 && canSplit(row, reader.count);
+    const length = reader.end - at + (script?.source.length ?? 0);
+    const memoryBytes = chunk.memoryBytes + (maySplit ? estimateSplit(reader, length) : length);
+    // A longer command runs alone, so it never waits until its client has read other replies.
+    if (chunk.count > 0 && memoryBytes > forwardingLimits.anyChunkBytesMax) break;
     const writes = canWrite(row);
     if (row.group === 'scripting') chunk.hasScript = true;
     if (script !== undefined && reader.end - start + script.source.length < commandBytesMax) {
@@ -51,7 +57,7 @@ export function readChunk(
         return reader.end;
       }
     }
-    const split = database === 0 ? splitCommand(row, reader) : undefined;
+    const split = maySplit ? splitCommand(row, reader) : undefined;
     if (split !== undefined) {
       chunk.addSplit(split, writes);
       for (const part of writes ? split.parts : []) {
@@ -62,7 +68,6 @@ export function readChunk(
       if (writes) client.recordWrite(engine.shardOfSlot(slot));
     }
     at = reader.end;
-    if (chunk.memoryBytes >= forwardingLimits.anyChunkBytesMax) break;
   }
   return at;
 }

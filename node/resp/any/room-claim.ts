@@ -52,8 +52,9 @@ export class RoomClaim implements RoomWaiter {
     this.#isOverdue = false;
   }
 
-  /** Counts the commands that have begun, until `releaseRoom`. */
+  /** Counts the commands that have begun, until `releaseRoom`. This replaces an earlier count. */
   takeRoom(bytes: number): void {
+    this.releaseRoom();
     this.#hasTurn = false;
     this.#bytes = bytes;
     this.#countClaim(bytes);
