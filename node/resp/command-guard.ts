@@ -42,8 +42,6 @@ export class CommandGuard {
   readonly #client: Client;
   readonly #runner: CommandRunner;
   readonly #scripts: Pick<ScriptRunner, 'permission'>;
-  /** Only while somebody uses MONITOR. */
-  #shown: ShownCommands | undefined;
   /** The revision of the rights with which the last command was checked. */
   #checkedRights = 0;
 
@@ -79,8 +77,8 @@ export class CommandGuard {
         : this.#runPermitted(from, length, nowMs, monotonicMs, atOnce);
     };
     if (!client.isMonitored) return run(base, end);
-    this.#shown ??= new ShownCommands(context.pubsub);
-    return this.#shown.runAll({
+    this.#runner.shown ??= new ShownCommands(context.pubsub);
+    return this.#runner.shown.runAll({
       ...{ client, owner, nowMs, monotonicMs, run, runner: this.#runner },
       bytes: context.engine.view(base, end),
     });
@@ -241,7 +239,7 @@ export class CommandGuard {
         const message = reader.count > 1 ? Buffer.from(reader.argument(1)) : '';
         this.#runner.replyWith((reply) => reply.bulks(['pong', message]));
       } else {
-        this.#shown?.hide(start);
+        this.#runner.hideCommand(bytes.byteOffset + start);
         this.#runner.deny(problem ?? notPermitted, reader.row());
       }
       return end;

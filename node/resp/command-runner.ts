@@ -21,6 +21,7 @@ import type { CalledCommand } from './dispatch.ts';
 import { frameEnd, startOfLastFrame } from './frame.ts';
 import { watchSearch } from './long-searches.ts';
 import { LongValue } from './long-value.ts';
+import type { ShownCommands } from './monitor/shown-commands.ts';
 import { ParkedCommand, type ParkedOwner } from './parked-command.ts';
 import type { RespConnection } from './resp-connection.ts';
 import type { ConnectionContext } from './resp-context.ts';
@@ -73,6 +74,8 @@ export class CommandRunner {
   needed = 0;
   /** How much of the incomplete command the guard has read. Each command that runs or is refused resets this. */
   part: CommandPart | undefined;
+  /** The guard sets this when somebody uses MONITOR. */
+  shown: ShownCommands | undefined;
   /** The last engine call was a slice of a long command. */
   #isHolding = false;
   readonly #context: ConnectionContext;
@@ -375,6 +378,11 @@ export class CommandRunner {
     if (isExec) this.endTransaction();
     else this.failTransaction();
     this.replyWith((reply) => reply.error(isExec ? messages.EXEC_BECAUSE.slice(1) + error : error));
+  }
+
+  /** Hides the refused command at this address of the arena from MONITOR. */
+  hideCommand(address: number): void {
+    if (this.#client.isMonitored) this.shown?.hide(address);
   }
 
   /** Replies to a command that was skipped while it arrived. A transaction that contains it fails. */

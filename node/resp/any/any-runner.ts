@@ -6,6 +6,7 @@
  * their replies. So a client never overtakes itself, also if a command is repeated.
  */
 
+import { errorCodeIndex } from '../../runtime/error-codes.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { CommandRunner, type RunnerOptions } from '../command-runner.ts';
 import { fits, word } from '../commands/command.ts';
@@ -83,6 +84,7 @@ export class AnyRunner extends CommandRunner implements Replier {
         limit = reader.end;
         const ran = this.#runFrame(bytes, at, atOnce);
         if (ran !== undefined) {
+          if (ran.isRefused) this.hideCommand(base + at);
           at = ran.end;
           commands += ran.replied;
           continue;
@@ -96,6 +98,7 @@ export class AnyRunner extends CommandRunner implements Replier {
           inline && reader.read(inline, 0, inline.length) && this.#runFrame(inline, 0, atOnce);
         if (length >= 0) limit = length;
         if (ran) {
+          if (ran.isRefused) this.hideCommand(base + at);
           if (ran.end > 0) at = limit;
           commands += ran.replied;
           continue;
@@ -146,7 +149,7 @@ export class AnyRunner extends CommandRunner implements Replier {
     if (this.#claim.awaitRoom(atOnce)) return { end: start, replied: 0 };
     context.statistics.add('overloads', 1);
     this.replyNow(`-${noRoomForInput}\r\n`);
-    return { end, replied: 1 };
+    return { end, replied: 1, isRefused: true };
   }
 
   /** As `#runFrame`, for a command outside of a transaction that doesn't have to wait for room. */
@@ -187,10 +190,12 @@ export class AnyRunner extends CommandRunner implements Replier {
   }
 
   replyNow(reply: string): void {
+    const { client, context, output } = this.#options;
     const { silent } = this.#beginWaiting(1);
     this.blocked = undefined;
-    this.#options.client.awaitsReplies = false;
-    if (!silent) this.#options.output.emit(Buffer.from(reply), reply.length);
+    client.awaitsReplies = false;
+    if (reply.startsWith('-')) context.statistics.countError(errorCodeIndex(reply.slice(1)));
+    if (!silent) output.emit(Buffer.from(reply), reply.length);
   }
 
   replyLater(begin: (onReply: ReplyListener) => void): void {
@@ -415,6 +420,8 @@ interface Ran {
   readonly end: number;
   /** How many have their replies already. */
   readonly replied: number;
+  /** The only command has found no room, and has not run. */
+  readonly isRefused?: boolean;
 }
 
 /** Commands that wait for their replies. */

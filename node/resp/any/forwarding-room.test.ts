@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { errorCodes } from '../../runtime/error-codes.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
@@ -113,6 +114,19 @@ describe('a write that waits for room', () => {
     expect(await client.line()).to.match(/^-BUSY/);
     client.command('STRLEN', 'b');
     expect(await client.line()).to.equal(':0');
+  });
+
+  it('counts as an error if it is refused, and MONITOR does not show it', async () => {
+    await using node = await serveStalled();
+    const monitor = await node.sendCommand('MONITOR');
+    await monitor.line();
+    const client = await sendBehindFullRoom(node);
+    client.send(`SET b ${'inline'.repeat(100)}\r\nECHO end\r\n`);
+    await node.passTime(forwardingLimits.forwardingRoomPatienceMs);
+    for (const name of ['EXISTS', 'PING', 'ECHO']) {
+      expect((await monitor.line()).split('"')[1]).to.equal(name);
+    }
+    expect(node.statistics.errorsOf(errorCodes.indexOf('BUSY'))).to.equal(2);
   });
 
   it('does not overwrite a newer one after its client has given up', async () => {

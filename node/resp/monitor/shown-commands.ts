@@ -16,7 +16,7 @@ export interface MonitoredRun extends Omit<LineOptions, 'client'> {
 
 export class ShownCommands {
   readonly #pubsub: Pick<PubSub, 'showCommands'>;
-  /** Starts of the commands that were refused in the current part. */
+  /** Addresses of the commands that were refused in the current part. */
   readonly #hidden = new Set<number>();
   /** Commands that nobody saw, because too many messages waited. */
   #missing = 0;
@@ -25,9 +25,9 @@ export class ShownCommands {
     this.#pubsub = pubsub;
   }
 
-  /** The client may not run the command at `start`, so nobody sees it. */
-  hide(start: number): void {
-    this.#hidden.add(start);
+  /** The command at this address of the arena was refused, so nobody sees it. */
+  hide(address: number): void {
+    this.#hidden.add(address);
   }
 
   /** Sets `runner.consumed`. Returns how many commands have their replies. */
@@ -47,7 +47,8 @@ export class ShownCommands {
       for (const { start, end: commandEnd, line = '' } of commands) {
         const isNext = start === executedEnd && isWaiting;
         if (commandEnd > executedEnd && !isNext) break;
-        if (start > 0 || !client.isNextShown) lines += this.#hidden.has(start - at) ? '' : line;
+        const isHidden = this.#hidden.has(bytes.byteOffset + start);
+        if (!isHidden && (start > 0 || !client.isNextShown)) lines += line;
         if (start === 0 || isNext) client.isNextShown = isNext;
         if (isNext) break;
       }
