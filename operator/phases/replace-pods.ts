@@ -3,20 +3,17 @@
  * the new one. With one copy of each shard, the data of a pod moves to other nodes first. If it fits
  * nowhere, a person must accept the loss.
  */
-import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { tryWrite } from '../apply-object.ts';
-import { annotationOf, keyOf } from '../kubernetes-objects.ts';
+import { annotationOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
-import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
-import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
+import { canRecreatePod, recreatePod } from './recreate-pod.ts';
 
 export async function replaceNextPod(context: Context): Promise<void> {
-  const { observed, findings, tools, acceptance, cluster } = context;
+  const { observed, findings, acceptance, cluster } = context;
   const { template, statefulSet } = findings;
   if (template === undefined) return;
   const { hash } = template;
@@ -42,25 +39,17 @@ export async function replaceNextPod(context: Context): Promise<void> {
     return requestRecheck(findings, limits.failoverSettledMs);
   }
   const { pod, name } = findings.replacement.node;
-  const { uid, resourceVersion } = pod?.metadata ?? {};
-  if (pod === undefined || uid === undefined || resourceVersion === undefined) return;
-  if (awaitedSecretsText(context) !== undefined) return;
-  // The nodes that stay must be able to take over its shards.
-  if (findCutOffNodes(context).some((node) => node !== name)) return;
+  if (pod === undefined || !canRecreatePod(context, name)) return;
   const isStored =
     findings.replacement.isOnlyStored === true &&
     context.figures?.nodes.get(name)?.isDiskFailing !== true;
   const mustSurvive = !accepted && !isStored;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;
-  await tools.events.record(cluster, {
+  await recreatePod(context, pod, {
     reason: 'ReplacingNode',
-    type: 'Normal',
     message: `Deleting pod ${name}, so that a new one starts with template ${hash}`,
-    occasion: `${uid} ${hash}`,
+    occasion: `${pod.metadata.uid} ${hash}`,
   });
-  await tryWrite(context, { kind: 'Pod', metadata: { name } }, () =>
-    tools.api.delete(resourceTypes.Pod, keyOf(pod), { uid, resourceVersion }),
-  );
 }
 
 /** A restart would only delay pods that go soon. So they get some time, unless the scale-in is refused. */

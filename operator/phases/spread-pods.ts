@@ -5,20 +5,18 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
-import { keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { stayingNodes } from '../observe-cluster.ts';
-import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCrowdedPod, isBound } from '../plan/crowded-hosts.ts';
-import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { copiesOf, findUnderReplicated } from '../plan/serving-copies.ts';
 import { readSpreadAttempts, withSpreadAttempts } from '../plan/spread-attempts.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
+import { canRecreatePod, recreatePod } from './recreate-pod.ts';
 
 export async function spreadPods(context: Context): Promise<void> {
-  const { cluster, findings, observed, tools, nowMs } = context;
+  const { findings, observed, tools, nowMs } = context;
   const crowded = findCrowdedPod(context);
   findings.crowdedPod = crowded;
   const { statefulSet } = findings;
@@ -35,19 +33,12 @@ export async function spreadPods(context: Context): Promise<void> {
   const written = await tryWrite(context, marked, () =>
     tools.api.replace(resourceTypes.StatefulSet, marked),
   );
-  const { uid, resourceVersion } = pod?.metadata ?? {};
   if (written === undefined || pod === undefined) return;
-  if (uid === undefined || resourceVersion === undefined) return;
   findings.statefulSet = written;
-  await tools.events.record(cluster, {
+  await recreatePod(context, pod, {
     reason: 'SpreadingNodes',
-    type: 'Normal',
     message: `Recreating pod ${name}, because ${crowded.from} has more pods of the cluster than ${crowded.to}`,
-    occasion: uid,
   });
-  await tryWrite(context, pod, () =>
-    tools.api.delete(resourceTypes.Pod, keyOf(pod), { uid, resourceVersion }),
-  );
 }
 
 /** True if a pod can restart without any effect on clients or data. */
@@ -61,8 +52,7 @@ function isAtRest(context: Context): boolean {
     !isShrinking &&
     cluster.spec.replicationFactor > 1 &&
     findings.isComplete &&
-    awaitedSecretsText(context) === undefined &&
-    findCutOffNodes(context).length === 0 &&
+    canRecreatePod(context) &&
     findings.replacement.kind === 'done' &&
     running.length + waiting.length === 0 &&
     stayingNodes(observed).every(({ pod }) => isReady(pod)) &&
