@@ -6,6 +6,7 @@ import type { Outcome } from '../replication/batches.ts';
 import type { ByteSocket } from '../sockets/byte-socket.ts';
 import { compactLastChunk, copyChunks } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
+import { HeldReply } from './any/held-reply.ts';
 import type { Client } from './client-state.ts';
 import { findExternalTarget } from './commands/external-topology.ts';
 import { HeldReplies } from './held-replies.ts';
@@ -82,6 +83,10 @@ export class ConnectionOutput implements Recipient, Subscriber {
     // A client that only listens can always end its subscriptions.
     const isChoked = this.#choked && !this.client.isListening;
     return isChoked || this.#uncommitted !== undefined;
+  }
+
+  get holdsReplyRoom(): boolean {
+    return this.#long instanceof HeldReply;
   }
 
   get isClosed(): boolean {

@@ -7,6 +7,7 @@ import type { ThreadStatistics } from '../runtime/statistics.ts';
 import { type ProbedHandle, probedHandleOf } from '../sockets/private-handle.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import { ForwardingRoom } from './any/forwarding-room.ts';
+import { forwardingLimits } from './any/limits.ts';
 import type { RequestRouter } from './any/request-router.ts';
 import { ScriptSharing } from './any/script-sharing.ts';
 import { BrokenWaiters } from './broken-waiters.ts';
@@ -417,6 +418,10 @@ export class RespServer {
     statistics.set('movedMs', nowMs);
     this.#services.rates.sample();
     this.#unsent.cutOffLate(nowMs - this.#times.slowConsumerMs);
+    if (this.#context.forwardingRoom.hasWaiters && this.#router?.lacksReplyRoom) {
+      // Commands keep the forwarding room while they wait for other clients to read.
+      this.#unsent.freeReplyRoom(nowMs - forwardingLimits.blockingReaderMs);
+    }
     statistics.set('unsentBytes', this.#unsent.bytes);
     cutOffWaitingInput(this.#context, this.#connections);
     this.#brokenWaiters.closeBroken();

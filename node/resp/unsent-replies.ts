@@ -9,6 +9,8 @@ import type { ThreadStatistics } from '../runtime/statistics.ts';
 export interface SlowReader {
   /** When the client stopped reading replies, monotonic milliseconds. */
   readonly chokedSinceMs: number;
+  /** Whether its reply takes room of the router of the port `any`. */
+  readonly holdsReplyRoom: boolean;
   /** Drops the connection and its replies. */
   destroy(): void;
 }
@@ -71,6 +73,12 @@ export class UnsentReplies {
     for (const reader of this.#readers.keys()) {
       if (reader.chokedSinceMs < sinceMs) this.cutOff(reader);
     }
+  }
+
+  /** Disconnects the slowest client with room of the router, if it has read nothing since `sinceMs`. */
+  freeReplyRoom(sinceMs: number): void {
+    const slowest = this.#readers.keys().find((reader) => reader.holdsReplyRoom);
+    if (slowest !== undefined && slowest.chokedSinceMs < sinceMs) this.cutOff(slowest);
   }
 
   /** Disconnects a client because it reads too slowly. */

@@ -308,6 +308,13 @@ export class RequestRouter implements Forwarding {
     return others === 0 || bytes <= heldBytes || others + bytes <= replyBytesMax;
   }
 
+  /** Whether a request waits for the room that the replies of other clients have. */
+  get lacksReplyRoom(): boolean {
+    return this.#waiting.some(
+      ({ replyBytes, request }) => replyBytes > 0 && !this.#hasRoom(replyBytes, request),
+    );
+  }
+
   /** Whether half of the room for replies is in use. */
   get isCrowded(): boolean {
     return this.#heldBytes > this.#options.replyBytesMax / 2;

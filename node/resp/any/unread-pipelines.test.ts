@@ -4,6 +4,7 @@ import { describe, it } from 'mocha';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
+import { forwardingLimits } from './limits.ts';
 import type { RequestRouter } from './request-router.ts';
 
 const inputBytes = 2 ** 18;
@@ -16,12 +17,12 @@ async function until(isTrue: () => boolean): Promise<void> {
 }
 
 /** The node has 1 MiB for unread replies. The second one leads the only shard. */
-async function serveLongValue() {
+async function serveLongValue({ hasReplyRoom = true } = {}) {
   const served = await serveAny(2, { shards: 1, bounds: { inputBytes, outputBytes: 2 ** 21 } });
   served.lead(0, 1);
   const { statistics } = served.nodes[0] as Served;
   // The room for long replies is another bound, which would admit only one reader.
-  (served.routers[0] as RequestRouter).hold(-4 * valueBytes);
+  if (hasReplyRoom) (served.routers[0] as RequestRouter).hold(-4 * valueBytes);
   const client = await RawClient.connect(served.ports[0] ?? 0);
   const clients = [client];
   await client.expect(['SETRANGE', 'a', `${valueBytes - 1}`, 'x'], `:${valueBytes}\r\n`);
@@ -32,9 +33,12 @@ async function serveLongValue() {
       const reader = await RawClient.connect(served.ports[0] ?? 0);
       clients.push(reader);
       const keys = Array.from({ length: keyCount }, (_, index) => `${index}`);
+      const repeated = statistics.sum('repeatedRequests');
       reader.socket.pause();
       reader.send(Buffer.concat([encode(['GET', 'a']), encode(['EXISTS', 'a', ...keys])]));
-      await until(() => reader.socket.readableLength > 0);
+      await until(
+        () => reader.socket.readableLength > 0 || statistics.sum('repeatedRequests') > repeated,
+      );
       return reader;
     },
     async [Symbol.asyncDispose](): Promise<void> {
@@ -80,6 +84,18 @@ describe('commands behind a reply that their client does not read', () => {
     expect(node.statistics.sum('slowConsumers')).to.equal(1);
     expect(await readEnd(second)).to.equal('x\r\n:1\r\n');
     expect(node.statistics.sum('heldLocalBytes')).to.be.at.most(2048);
+  });
+
+  it('end with their connection if commands that wait for the memory of that reply fill the room', async () => {
+    await using node = await serveLongValue({ hasReplyRoom: false });
+    await node.sendUnread(1);
+    const second = await node.sendUnread(300);
+    const { clock } = (node.served.nodes[0] as Served).services;
+    const { monotonicMs } = clock;
+    clock.monotonicMs = () => monotonicMs() + forwardingLimits.blockingReaderMs;
+    await node.client.expect(script, ':7\r\n');
+    expect(node.statistics.sum('slowConsumers')).to.equal(1);
+    expect(await readEnd(second)).to.equal('x\r\n:1\r\n');
   });
 
   it('stay unparsed if one of them alone would exceed that memory', async () => {
