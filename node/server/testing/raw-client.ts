@@ -1,17 +1,18 @@
 /** A client that sends exactly the bytes that a test passes. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { ReceivedBytes } from './received-bytes.ts';
 
 export class RawClient implements AsyncDisposable {
   readonly socket: Socket;
-  #received = Buffer.alloc(0);
+  readonly #received = new ReceivedBytes();
   #ended = false;
   #wake: (() => void) | undefined;
 
   private constructor(socket: Socket) {
     this.socket = socket;
     socket.on('data', (chunk) => {
-      this.#received = Buffer.concat([this.#received, chunk]);
+      this.#received.append(chunk);
       this.#wake?.();
     });
     for (const event of ['end', 'close', 'error']) {
@@ -40,23 +41,14 @@ export class RawClient implements AsyncDisposable {
 
   /** Reads exactly `length` bytes as Latin-1. Throws if the connection ends before that. */
   async read(length: number): Promise<string> {
-    await this.#until(() => this.#received.length >= length);
-    if (this.#received.length < length) {
-      throw new Error(`ended after ${JSON.stringify(this.#received.toString('latin1'))}`);
-    }
-    const bytes = this.#received.subarray(0, length);
-    this.#received = this.#received.subarray(length);
-    return bytes.toString('latin1');
+    while (this.#received.length < length) await this.#receiveMore();
+    return this.#received.takeText(length);
   }
 
   /** Reads one line, and returns it without its end. */
   async line(): Promise<string> {
-    await this.#until(() => this.#received.includes('\r\n'));
-    const end = this.#received.indexOf('\r\n');
-    if (end < 0) {
-      throw new Error(`ended after ${JSON.stringify(this.#received.toString('latin1'))}`);
-    }
-    return (await this.read(end + 2)).slice(0, -2);
+    while (this.#received.lineLength() < 0) await this.#receiveMore();
+    return this.#received.takeText(this.#received.lineLength()).slice(0, -2);
   }
 
   /** Reads until the server closes its side. */
@@ -69,13 +61,16 @@ export class RawClient implements AsyncDisposable {
   async expect(words: readonly (string | Uint8Array)[], reply: string): Promise<void> {
     this.command(...words);
     const wanted = Buffer.from(reply, 'latin1');
+    let equalBytes = 0;
     const canBeReply = () => {
       const length = Math.min(this.#received.length, wanted.length);
-      return this.#received.subarray(0, length).equals(wanted.subarray(0, length));
+      const added = this.#received.view().subarray(equalBytes, length);
+      if (added.equals(wanted.subarray(equalBytes, length))) equalBytes = length;
+      return equalBytes === length;
     };
     await this.#until(() => this.#received.length >= wanted.length || !canBeReply());
     if (this.#received.length < wanted.length || !canBeReply()) {
-      const found = this.#received.toString('latin1');
+      const found = this.#received.view().toString('latin1');
       throw new Error(
         `${words.join(' ')}: ${JSON.stringify(found)} instead of ${JSON.stringify(reply)}`,
       );
@@ -87,12 +82,21 @@ export class RawClient implements AsyncDisposable {
     this.socket.destroy();
   }
 
-  async #until(done: () => boolean): Promise<void> {
-    while (!done() && !this.#ended) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+  async #receiveMore(): Promise<void> {
+    if (this.#ended) {
+      throw new Error(`ended after ${JSON.stringify(this.#received.view().toString('latin1'))}`);
     }
+    await this.#nextEvent();
+  }
+
+  async #until(done: () => boolean): Promise<void> {
+    while (!done() && !this.#ended) await this.#nextEvent();
+  }
+
+  #nextEvent(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
   }
 }
 
