@@ -8,6 +8,7 @@ import { commands } from '../engine/redis-commands.ts';
 import { scriptLimits } from '../scripts/limits.ts';
 import { readReply, runCommand } from './testing/expect-replies.ts';
 import { expensiveCalls } from './testing/expensive-calls.ts';
+import type { Stage } from './testing/expensive-collection-commands.ts';
 import {
   expensiveCommands,
   finalCommands,
@@ -160,17 +161,31 @@ describe('a node with a million keys', function () {
     expect(stallMs).to.be.at.most(turnMsMax);
   });
 
-  for (const [name, make] of Object.entries(expensiveCommands)) {
+  /** The last filling, as long as only reads have followed it. */
+  let intactFill: Stage['fill'];
+
+  async function prepareStage(name: string, { fill }: Stage): Promise<void> {
+    if (fill !== undefined && fill !== intactFill) {
+      expect(await exchange(fill()), 'the preparation').to.equal(undefined);
+    }
+    const isRead = commands.some((row) => row.name === name && row.flags.includes('readonly'));
+    intactFill = isRead ? fill : undefined;
+  }
+
+  for (const [name, example] of Object.entries(expensiveCommands)) {
     it(`is not held up by ${name}`, async () => {
-      const bytes = make();
       const mostMs = longCommands.has(name) ? longCommandMsMax : turnMsMax;
-      let error: string | undefined;
-      const stallMs = await shortestStallMs(async () => {
-        error ??= await exchange(bytes);
-      }, mostMs);
-      // A refused command takes no time.
-      if (!refusedExamples.has(name)) expect(error).to.equal(undefined);
-      expect(stallMs).to.be.at.most(mostMs);
+      for (const stage of typeof example === 'function' ? [{ commands: example }] : example) {
+        const bytes = stage.commands();
+        let error: string | undefined;
+        const work = async (): Promise<void> => {
+          error ??= await exchange(bytes);
+        };
+        const stallMs = await shortestStallMs(work, mostMs, () => prepareStage(name, stage));
+        // A refused command takes no time.
+        if (!refusedExamples.has(name)) expect(error).to.equal(undefined);
+        expect(stallMs).to.be.at.most(mostMs);
+      }
     });
   }
 

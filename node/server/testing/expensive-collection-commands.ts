@@ -4,6 +4,13 @@ import { encode } from './raw-client.ts';
 
 type Words = readonly string[];
 
+/** A part of an example. Only its commands are measured. */
+export interface Stage {
+  /** Creates the collections. Stages with the same function need the same collections. */
+  readonly fill?: () => Buffer;
+  readonly commands: () => Buffer;
+}
+
 const argumentsMax = engineLimits.commandArgumentsMax - 1;
 const names = (count: number, prefix: string): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${(index * 7919) % 1_000_003}`);
@@ -13,6 +20,20 @@ const repeat = (count: number, ...words: Words): Buffer => {
   const command = encode(words);
   return Buffer.concat(Array.from({ length: count }, () => command));
 };
+
+/** Returns a builder of examples that need the collections of `makeFill`. */
+function onFilled(makeFill: () => Buffer): (...commands: readonly Buffer[]) => Stage[] {
+  let bytes: Buffer | undefined;
+  const fill = (): Buffer => {
+    bytes ??= makeFill();
+    return bytes;
+  };
+  return (...commands) => [{ fill, commands: () => Buffer.concat(commands) }];
+}
+
+/** For the commands that fill collections: first measures how they replace the full ones. */
+const withFilling = (stages: readonly Stage[]): Stage[] =>
+  stages.flatMap((stage) => [{ ...stage, commands: stage.fill ?? stage.commands }, stage]);
 
 /** Makes the longest hash that one command can return. Each command adds as many fields as possible. */
 const fullHash = (): Buffer =>
@@ -43,13 +64,9 @@ const fullList = (parts = 15): Buffer =>
     repeat(parts, 'RPUSH', '{t}list', ...Array.from({ length: argumentsMax - 1 }, () => 'x')),
   ]);
 
-const onList = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullList(), ...commands]);
-};
+const onList = onFilled(fullList);
 /** The longest list that one command can return. */
-const onListedList = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullList(8), ...commands]);
-};
+const onListedList = onFilled(() => fullList(8));
 /** Fills a sorted set to its limit. Most of its scores have many digits. */
 const fullSortedSet = (parts = 14): Buffer =>
   Buffer.concat([
@@ -61,25 +78,19 @@ const fullSortedSet = (parts = 14): Buffer =>
     }),
   ]);
 
-const onHash = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullHash(), ...commands]);
-};
+const onHash = onFilled(fullHash);
 /** Most of these fields are far apart in memory. An even number is left for pairs of fields and values. */
 const some = ['0f', '1f'].flatMap((prefix) => names((argumentsMax >> 1) - 4, prefix));
-const onExpiringHash = (...commands: readonly Buffer[]) => {
-  // In short parts, so that the test measures the commands, and not their preparation.
-  const expiries = Array.from({ length: 8 }, (_, part) => {
-    const fields = some.filter((_field, index) => index % 8 === part);
-    return one('HEXPIRE', '{t}hash', '9999', 'FIELDS', `${fields.length}`, ...fields);
-  });
-  return () => Buffer.concat([fullHash(), ...expiries, ...commands]);
-};
-const onSet = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullSet('{t}set', 200_000), ...commands]);
-};
-const onSets = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([bothSets(), ...commands]);
-};
+const onExpiringHash = onFilled(() =>
+  Buffer.concat([
+    fullHash(),
+    one('HEXPIRE', '{t}hash', '9999', 'FIELDS', `${some.length}`, ...some),
+  ]),
+);
+const onSet = onFilled(() => fullSet('{t}set', 200_000));
+/** The longest set that one command can return. */
+const onListedSet = onFilled(() => fullSet('{t}set2', engineLimits.listedElementsMax));
+const onSets = onFilled(bothSets);
 /** Sorts as many elements as possible, and reads as many other keys as possible. */
 const sorted = (name: string) => {
   const { sortedElementsMax, sortedLookupsMax } = engineLimits;
@@ -89,33 +100,26 @@ const sorted = (name: string) => {
     repeat(5, name, '{t}set2', 'BY', '{t}*', 'ALPHA'),
     repeat(5, name, '{t}set2', 'GET', '{t}*'),
   ]);
-  const sets = [fullSet('{t}set', sortedElementsMax), fullSet('{t}set2', sortedLookupsMax)];
-  return () => Buffer.concat([...sets, commands]);
+  return onFilled(() =>
+    Buffer.concat([fullSet('{t}set', sortedElementsMax), fullSet('{t}set2', sortedLookupsMax)]),
+  )(commands);
 };
-const onSortedSet = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullSortedSet(), ...commands]);
-};
+const onSortedSet = onFilled(fullSortedSet);
 /** The longest sorted set that one command can return. */
-const onListedSortedSet = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullSortedSet(8), ...commands]);
-};
+const onListedSortedSet = onFilled(() => fullSortedSet(8));
 /** A sorted set that is as long as ZUNION and its relatives accept. */
-const onShortSortedSet = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullSortedSet(4), ...commands]);
-};
+const onShortSortedSet = onFilled(() => fullSortedSet(4));
 /** Adds the most look-ups in a long sorted set to an example. `words` are in front of the number of keys. */
-const withLookups = (example: () => Buffer, ...words: Words) => {
+const withLookups = (example: readonly Stage[], ...words: Words) => {
   const { scoreOperationElementsMax, scoreLookupElements } = engineLimits;
   const count = Math.floor(scoreOperationElementsMax / (1 + scoreLookupElements));
-  return () =>
-    Buffer.concat([
-      example(),
-      fullSortedSet(),
-      one('DEL', '{t}set'),
-      // All these members are in the result.
-      one('SADD', '{t}set', ...names(count, words[0]?.startsWith('ZDIFF') ? 'absent' : '0')),
-      repeat(5, ...words, '2', '{t}set', '{t}zset'),
-    ]);
+  const lookups = onSortedSet(
+    one('DEL', '{t}few'),
+    // All these members are in the result.
+    one('SADD', '{t}few', ...names(count, words[0]?.startsWith('ZDIFF') ? 'absent' : '0')),
+    repeat(5, ...words, '2', '{t}few', '{t}zset'),
+  );
+  return [...example, ...lookups];
 };
 /** Fills a sorted set with places in an area of about 90 by 110 kilometres. */
 const fullPlaces = (): Buffer =>
@@ -130,9 +134,7 @@ const fullPlaces = (): Buffer =>
       return one('GEOADD', '{t}places', ...places);
     }),
   ]);
-const onPlaces = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullPlaces(), ...commands]);
-};
+const onPlaces = onFilled(fullPlaces);
 const placesCenter = ['13.5', '38.5'];
 /** A circle with nearly as many members as a search can find. */
 const fullCircle = ['23.5', 'km'];
@@ -165,16 +167,12 @@ const manyGroups = (): Buffer =>
       one('XREADGROUP', 'GROUP', group, 'c', 'COUNT', '100', 'STREAMS', '{t}stream', '>'),
     ]),
   );
-const onGroup = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullGroup(), ...commands]);
-};
-const onStream = (...commands: readonly Buffer[]) => {
-  return () => Buffer.concat([fullStream(), ...commands]);
-};
+const onGroup = onFilled(fullGroup);
+const onStream = onFilled(fullStream);
 const many = names(argumentsMax - 1, '3f');
 
-export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>> = {
-  HSET: onHash(repeat(20, 'HSET', '{t}hash', 'x', '1')),
+export const expensiveCollectionCommands: Readonly<Record<string, readonly Stage[]>> = {
+  HSET: withFilling(onHash(repeat(20, 'HSET', '{t}hash', 'x', '1'))),
   HMSET: onHash(repeat(20, 'HMSET', '{t}hash', ...many.slice(1))),
   HSETNX: onHash(repeat(20, 'HSETNX', '{t}hash', 'y', '1')),
   HGET: onHash(repeat(200, 'HGET', '{t}hash', 'nosuch')),
@@ -214,24 +212,28 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
     one('HSETEX', '{t}hash', 'EX', '99', 'FIELDS', `${some.length / 2}`, ...some),
     one('HSETEX', '{t}hash', 'FXX', 'FIELDS', `${some.length / 2}`, ...some),
   ),
-  SADD: onSet(repeat(20, 'SADD', '{t}set', 'x'), repeat(10, 'SADD', '{t}set', ...many)),
+  SADD: withFilling(
+    onSet(repeat(20, 'SADD', '{t}set', 'x'), repeat(10, 'SADD', '{t}set', ...many)),
+  ),
   SREM: onSet(repeat(20, 'SREM', '{t}set', ...many)),
   SISMEMBER: onSet(repeat(200, 'SISMEMBER', '{t}set', 'nosuch')),
   SMISMEMBER: onSet(repeat(10, 'SMISMEMBER', '{t}set', ...many)),
   SMEMBERS: onSet(repeat(10, 'SMEMBERS', '{t}set')),
   SCARD: onSet(repeat(200, 'SCARD', '{t}set')),
-  SPOP: onSet(
-    repeat(20, 'SPOP', '{t}set'),
-    fullSet('{t}set2', engineLimits.listedElementsMax),
-    repeat(3, 'SPOP', '{t}set2', '30000'),
-  ),
-  SRANDMEMBER: onSet(
-    repeat(20, 'SRANDMEMBER', '{t}set'),
-    repeat(5, 'SRANDMEMBER', '{t}set', String(-engineLimits.randomLookupsMax)),
-    fullSet('{t}set2', engineLimits.listedElementsMax),
-    repeat(5, 'SRANDMEMBER', '{t}set2', String(-engineLimits.randomElementsMax)),
-    repeat(5, 'SRANDMEMBER', '{t}set2', '100000'),
-  ),
+  SPOP: [
+    ...onSet(repeat(20, 'SPOP', '{t}set')),
+    ...onListedSet(repeat(3, 'SPOP', '{t}set2', '30000')),
+  ],
+  SRANDMEMBER: [
+    ...onSet(
+      repeat(20, 'SRANDMEMBER', '{t}set'),
+      repeat(5, 'SRANDMEMBER', '{t}set', String(-engineLimits.randomLookupsMax)),
+    ),
+    ...onListedSet(
+      repeat(5, 'SRANDMEMBER', '{t}set2', String(-engineLimits.randomElementsMax)),
+      repeat(5, 'SRANDMEMBER', '{t}set2', '100000'),
+    ),
+  ],
   SMOVE: onSets(one('SMOVE', '{t}set', '{t}set2', '7919'), one('SMOVE', '{t}set', '{t}x', '7919')),
   SSCAN: onSet(
     repeat(5, 'SSCAN', '{t}set', '0', 'COUNT', '1000000'),
@@ -247,7 +249,7 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
   SORT_RO: sorted('SORT_RO'),
   SINTERCARD: onSets(repeat(5, 'SINTERCARD', '2', '{t}set', '{t}set2')),
   LPUSH: onList(repeat(20, 'LPUSH', '{t}list', 'x'), one('LPUSH', '{t}list', ...many)),
-  RPUSH: onList(repeat(20, 'RPUSH', '{t}list', 'x'), one('RPUSH', '{t}list', ...many)),
+  RPUSH: withFilling(onList(repeat(20, 'RPUSH', '{t}list', 'x'), one('RPUSH', '{t}list', ...many))),
   LPUSHX: onList(repeat(20, 'LPUSHX', '{t}list', 'x')),
   RPUSHX: onList(repeat(20, 'RPUSHX', '{t}list', 'x')),
   LPOP: onListedList(repeat(20, 'LPOP', '{t}list'), repeat(4, 'LPOP', '{t}list', '100000')),
@@ -274,13 +276,15 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
   BRPOPLPUSH: onList(repeat(20, 'BRPOPLPUSH', '{t}list', '{t}list', '0')),
   BLMPOP: onList(repeat(4, 'BLMPOP', '0', '1', '{t}list', 'RIGHT', 'COUNT', '15000')),
   LMPOP: onListedList(repeat(4, 'LMPOP', '1', '{t}list', 'RIGHT', 'COUNT', '100000')),
-  ZADD: onSortedSet(
-    repeat(20, 'ZADD', '{t}zset', '1', 'x', '2', 'y'),
-    repeat(
-      20,
-      'ZADD',
-      '{t}zset',
-      ...many.slice(0, 8000).flatMap((name, index) => (index % 2 ? [name] : [String(index)])),
+  ZADD: withFilling(
+    onSortedSet(
+      repeat(20, 'ZADD', '{t}zset', '1', 'x', '2', 'y'),
+      repeat(
+        20,
+        'ZADD',
+        '{t}zset',
+        ...many.slice(0, 8000).flatMap((name, index) => (index % 2 ? [name] : [String(index)])),
+      ),
     ),
   ),
   ZINCRBY: onSortedSet(repeat(20, 'ZINCRBY', '{t}zset', '0.1', 'x')),
@@ -333,7 +337,7 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
     repeat(5, 'ZRANDMEMBER', '{t}zset', '100000', 'WITHSCORES'),
   ),
   ZSCAN: onSortedSet(repeat(5, 'ZSCAN', '{t}zset', '0', 'COUNT', '1000000')),
-  GEOADD: onPlaces(repeat(20, 'GEOADD', '{t}places', '1', '2', 'x')),
+  GEOADD: withFilling(onPlaces(repeat(20, 'GEOADD', '{t}places', '1', '2', 'x'))),
   GEODIST: onPlaces(repeat(200, 'GEODIST', '{t}places', '0f0', '1f0')),
   GEOHASH: onPlaces(repeat(5, 'GEOHASH', '{t}places', ...many)),
   GEOPOS: onPlaces(repeat(5, 'GEOPOS', '{t}places', ...many)),
@@ -356,9 +360,11 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
   GEORADIUSBYMEMBER_RO: onPlaces(
     repeat(5, 'GEORADIUSBYMEMBER_RO', '{t}places', '0f0', '20', 'km', ...placeDetails),
   ),
-  XADD: onStream(
-    repeat(20, 'XADD', '{t}stream', '*', 'a', 'b'),
-    repeat(5, 'XADD', '{t}stream', 'MAXLEN', '5', '*', 'a', 'b'),
+  XADD: withFilling(
+    onStream(
+      repeat(20, 'XADD', '{t}stream', '*', 'a', 'b'),
+      repeat(5, 'XADD', '{t}stream', 'MAXLEN', '5', '*', 'a', 'b'),
+    ),
   ),
   XLEN: onStream(repeat(200, 'XLEN', '{t}stream')),
   XRANGE: onStream(
@@ -382,9 +388,11 @@ export const expensiveCollectionCommands: Readonly<Record<string, () => Buffer>>
     repeat(20, 'XGROUP', 'CREATE', '{t}stream', 'h', '0'),
     repeat(5, 'XGROUP', 'DELCONSUMER', '{t}stream', 'g', 'c'),
   ),
-  XREADGROUP: onGroup(
-    repeat(20, 'XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', '{t}stream', '0'),
-    repeat(20, 'XREADGROUP', 'GROUP', 'g', 'd', 'COUNT', '1', 'STREAMS', '{t}stream', '>'),
+  XREADGROUP: withFilling(
+    onGroup(
+      repeat(20, 'XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', '{t}stream', '0'),
+      repeat(20, 'XREADGROUP', 'GROUP', 'g', 'd', 'COUNT', '1', 'STREAMS', '{t}stream', '>'),
+    ),
   ),
   XACK: onGroup(
     one('XACK', '{t}stream', 'g', ...manyIds),

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { engineLimits } from '../../engine/limits.ts';
 import { all, keys, mebibytes, one, pipeline } from './example-builders.ts';
-import { expensiveCollectionCommands } from './expensive-collection-commands.ts';
+import { expensiveCollectionCommands, type Stage } from './expensive-collection-commands.ts';
 import { encode } from './raw-client.ts';
 
 const argumentsMax = engineLimits.commandArgumentsMax - 1;
@@ -147,7 +147,7 @@ const expensivePubsub: Readonly<Record<string, () => Buffer>> = {
   'PUBSUB SHARDNUMSUB': () => encode(['PUBSUB', 'SHARDNUMSUB', ...channels]),
 };
 
-export const expensiveCommands: Readonly<Record<string, () => Buffer>> = {
+export const expensiveCommands: Readonly<Record<string, (() => Buffer) | readonly Stage[]>> = {
   GET: all(
     long,
     pipeline(20_000, (key) => ['GET', key]),
