@@ -2,6 +2,7 @@
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
+import { config } from 'chai';
 import { engineFile, isCurrent } from '../node/engine/source-time.ts';
 
 const cacheDirectory = join(import.meta.dirname, '../node_modules/.cache/node-compile');
@@ -12,6 +13,9 @@ if (process.env['NODE_V8_COVERAGE'] === undefined) {
   enableCompileCache(cacheDirectory);
   process.env['NODE_COMPILE_CACHE'] ??= cacheDirectory;
 }
+
+// The proxies of chai take most of the time of an assertion. They only find misspelled words, as the type check does.
+config.useProxy = false;
 
 /** Resources that a test file must close. */
 const kept = /^(TCP|TLS|Pipe|Process|MessagePort|Worker|UDP|FSEvent|StatWatcher)/;
