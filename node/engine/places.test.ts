@@ -82,13 +82,34 @@ function addPlaces(harness: Harness, places: readonly Place[]): void {
   }
 }
 
+const earthMetres = 6372797.560856;
 const radians = (degrees: number): number => (degrees * Math.PI) / 180;
 
 function metresBetween(a: Place, b: Place): number {
   const u = Math.sin(radians(b.latitude - a.latitude) / 2);
   const v = Math.sin(radians(b.longitude - a.longitude) / 2);
   const cosines = Math.cos(radians(a.latitude)) * Math.cos(radians(b.latitude));
-  return 2 * 6372797.560856 * Math.asin(Math.sqrt(u * u + cosines * v * v));
+  return 2 * earthMetres * Math.asin(Math.sqrt(u * u + cosines * v * v));
+}
+
+/** Returns the point on a sphere with the radius 1. */
+function pointOf({ longitude, latitude }: Place): [number, number, number] {
+  const [east, north] = [radians(longitude), radians(latitude)];
+  return [Math.cos(north) * Math.cos(east), Math.cos(north) * Math.sin(east), Math.sin(north)];
+}
+
+/** Compares straight lines, which is much faster than `metresBetween`. `points` has three numbers for each place. */
+function countNearer(points: Float64Array, center: Place, metres: number): number {
+  const [x, y, z] = pointOf(center);
+  const chord = 2 * Math.sin(metres / earthMetres / 2);
+  let count = 0;
+  for (let at = 0; at < points.length; at += 3) {
+    const u = (points[at] ?? 0) - x;
+    const v = (points[at + 1] ?? 0) - y;
+    const w = (points[at + 2] ?? 0) - z;
+    if (Math.sqrt(u * u + v * v + w * w) < chord) count++;
+  }
+  return count;
 }
 
 describe('places', () => {
@@ -178,6 +199,7 @@ describe('places', () => {
       });
       const places = Array.from({ length: 100_000 }, (_, index) => makePlace(`${index}`, degrees));
       addPlaces(harness, places);
+      const points = Float64Array.from(places.flatMap(pointOf));
       for (let turn = 0; turn < 120; turn++) {
         const center = makePlace('', degrees * 100 ** random());
         const count = [1, 100, engineLimits.placesFoundMax / 2][turn % 3] ?? 1;
@@ -186,8 +208,8 @@ describe('places', () => {
         const names = texts(ask(harness, search));
         expect(names.length, search).to.equal(count);
         const last = metresBetween(center, places[Number(names.at(-1))] as Place);
-        const nearer = places.filter((place) => metresBetween(center, place) < last - 1e-6);
-        expect(nearer.length, search).to.be.lessThan(count);
+        expect(countNearer(points, center, last - 1e-6), search).to.be.lessThan(count);
+        expect(countNearer(points, center, last + 1e-6), search).to.be.at.least(count);
       }
     });
   }

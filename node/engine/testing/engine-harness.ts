@@ -73,12 +73,24 @@ export function makeHarness(
 
 /** Makes the RESP frame of a command. Strings are encoded as latin1. */
 export function frame(...words: readonly (string | Uint8Array)[]): Buffer {
-  const parts: Buffer[] = [Buffer.from(`*${words.length}\r\n`)];
+  const parts: Uint8Array[] = [];
+  // A buffer for each short word would take longer than the engine needs for the command.
+  let text = `*${words.length}\r\n`;
   for (const word of words) {
-    const bytes = typeof word === 'string' ? Buffer.from(word, 'latin1') : Buffer.from(word);
-    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n'));
+    text += `$${word.length}\r\n`;
+    if (typeof word === 'string') text += `${word}\r\n`;
+    else {
+      parts.push(Buffer.from(text, 'latin1'), word);
+      text = '\r\n';
+    }
   }
-  return Buffer.concat(parts);
+  const last = Buffer.from(text, 'latin1');
+  return parts.length === 0 ? last : Buffer.concat([...parts, last]);
+}
+
+/** Decodes bytes as latin1 without copying them first. */
+function textOf({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
 export interface Answer {
@@ -108,11 +120,11 @@ export function runBytes(
   let stop: Stop;
   for (;;) {
     stop = engine.execute(connection, base, start, bytes.length, 0, nowMs, monotonicMs);
-    text += Buffer.from(engine.output.slice(0, engine.result.outputEnd)).toString('latin1');
+    text += textOf(engine.output.subarray(0, engine.result.outputEnd));
     start = engine.result.consumed;
     if (stop === Stop.LongValue) {
       const { address, offset, length } = engine.result;
-      text += `${Buffer.from(engine.view(address + offset, length).slice()).toString('latin1')}\r\n`;
+      text += `${textOf(engine.view(address + offset, length))}\r\n`;
       engine.unpin(address);
     } else if (stop === Stop.Call) {
       const name = engine.result.arguments[0] ?? new Uint8Array(0);
