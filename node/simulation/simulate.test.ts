@@ -21,10 +21,15 @@ const firstSeeds: Partial<Record<BreakableRule, number>> = {
   'commit-unstored': 48,
   'hand-over-outside-set': 206,
   'hand-over-reread': 69,
+  'lease-anew-outside-set': 23,
   'names-not-incarnations': 66,
+  'old-cut-installed': 83,
+  'planned-set-too-small': 15,
+  'read-across-leaderships': 57,
   'recover-same-generation': 32,
   'shrink-early-promise': 50,
   'shrink-unstored': 310,
+  'take-over-reads-early': 58,
 };
 
 describe('simulation of clusters', function () {

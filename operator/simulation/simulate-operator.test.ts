@@ -5,14 +5,11 @@ import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
 import { simulateOperator } from './simulate-operator.ts';
 
 describe('the simulated operator', () => {
-  it('reaches every spec without a loss, whatever fails, and then writes nothing', async () => {
-    const failed: string[] = [];
-    for (let seed = 1; seed <= randomRuns(40); seed++) {
-      const { violation } = await simulateOperator(seed);
-      if (violation !== undefined) failed.push(`seed ${seed}: ${violation}`);
-    }
-    expect(failed).to.deep.equal([]);
-  }).timeout(120_000);
+  for (let seed = 1; seed <= randomRuns(40); seed++) {
+    it(`reaches every spec without a loss, whatever fails, and then writes nothing (seed ${seed})`, async () => {
+      expect((await simulateOperator(seed)).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
 
   it('removes no pod that its old caches do not know', async () => {
     expect((await simulateOperator(5_197)).violation).to.equal(undefined);
