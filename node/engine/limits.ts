@@ -206,6 +206,8 @@ export const engineLimits = {
   rangeSliceMembers: 1024,
   /** Changes of smaller collections run in one step. Their pages are in the caches of the processor, so this takes up to 4 ms. */
   slicedBytesMin: 524_288,
+  /** The same for sorted sets. Each of their members takes several times as long, because it also has a place in a tree. */
+  slicedSortedBytesMin: 65_536,
   /**
    * If a connection doesn't continue its long command for this time, the next writer undoes its slices. It usually continues
    * in the next event-loop turn, so this only happens if its thread is busy for so long.

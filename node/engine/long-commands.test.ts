@@ -117,6 +117,14 @@ function finish(harness: Harness, other: Harness): void {
 }
 
 describe('a long command', () => {
+  it('runs in slices if a sorted set has only some thousand members', () => {
+    const harness = makeHarness({ shards: 1 });
+    run(harness, ['ZADD', 'k', ...all.slice(0, 4000).flatMap(sortedSet.fill)]);
+    const command = frame('ZADD', 'k', ...all.slice(4000, 8000).flatMap(sortedSet.fill));
+    const slices = runSlices(harness, command, () => undefined);
+    expect(slices).to.deep.equal({ count: 16, reply: ':4000\r\n' });
+  });
+
   for (const kind of kinds) {
     const { name, counts } = kind;
     const command = frame(...wordsOf(kind, named));

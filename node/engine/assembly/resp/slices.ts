@@ -27,6 +27,7 @@ import {
   PARK_MEMORY,
   SLICE_MEMBERS,
   SLICED_BYTES_MIN,
+  SLICED_SORTED_BYTES_MIN,
   STOP_OUTPUT_FULL,
   STOP_PARK,
 } from '../generated/constants';
@@ -252,10 +253,12 @@ function countSlices(thread: Thread): u32 {
   const length = argumentLength(thread, 1);
   const slot = findSlot(side, hashKey(key, length), key, length);
   const record = slot == 0 ? 0 : recordIn(slot);
-  if (record == 0 || !isLarge(record) || bytesOfPages(record) < SLICED_BYTES_MIN) return 1;
+  if (record == 0 || !isLarge(record)) return 1;
+  const isSorted = typeOf(record) == TYPE_SORTED_SET;
+  if (bytesOfPages(record) < <u64>(isSorted ? SLICED_SORTED_BYTES_MIN : SLICED_BYTES_MIN)) return 1;
   let members = (thread.argc - firstMember(thread)) / argumentsOfMember(thread.command);
   // A sorted set has its members in two kinds of pages.
-  if (typeOf(record) == TYPE_SORTED_SET) members *= 2;
+  if (isSorted) members *= 2;
   return (members + SLICE_MEMBERS - 1) / SLICE_MEMBERS;
 }
 
