@@ -3,7 +3,7 @@
  * WebAssembly, which takes 10 to 20 ns. So short strings are copied through registers.
  */
 
-/** Copies exactly `length` bytes. */
+/** Copies exactly `length` bytes. Up to 32 bytes can overlap with their copy. */
 // @ts-ignore: decorator
 @inline
 export function copyBytes(to: usize, from: usize, length: u32): void {

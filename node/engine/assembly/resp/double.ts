@@ -4,6 +4,7 @@
  *
  * Both directions multiply by a power of ten with 128 bits. Its error is far smaller than any distance that decides.
  */
+import { copyBytes } from '../memory/bytes';
 import { LongDouble, parseLongDouble } from './long-double';
 import { writeInteger, writeUnsigned } from './numbers';
 
@@ -22,6 +23,8 @@ const LOWEST_LOW: u64 = 0x1732c869cd60e454;
 const LOWEST_EXPONENT: i32 = -1284;
 
 /** Returns the upper half of a product. */
+// @ts-ignore: decorator
+@inline
 export function highProduct(a: u64, b: u64): u64 {
   const aHigh = a >> 32;
   const aLow = a & 0xffffffff;
@@ -36,7 +39,7 @@ export function highProduct(a: u64, b: u64): u64 {
 function multiply(to: Wide, high: u64, low: u64, exponent: i32): void {
   let upper = highProduct(to.high, high);
   let lower = to.high * high;
-  const one = highProduct(to.high, low);
+  const one = low == 0 ? 0 : highProduct(to.high, low);
   const other = highProduct(to.low, high);
   lower += one;
   if (lower < one) upper++;
@@ -140,17 +143,13 @@ function writePositive(to: usize, value: f64): u32 {
   return writeDigits(to, whole + (fraction >> 57), -scale);
 }
 
-/** The same without zeros at the end of `digits`, which has at most 16 digits. */
+/** The same without zeros at the end of `digits`, which is positive. */
 function writeWithoutZeros(to: usize, digits: u64, exponent: i32): u32 {
   let rest = digits;
   let zeros: i32 = 0;
-  for (let step: i32 = 8; step > 0; step >>= 1) {
-    const power = smallPower(step);
-    const shorter = rest / power;
-    if (shorter * power != rest) continue;
-    rest = shorter;
-    zeros += step;
-  }
+  // Only divisions by constants are fast.
+  for (; (rest / 10000) * 10000 == rest; rest /= 10000) zeros += 4;
+  for (; (rest / 10) * 10 == rest; rest /= 10) zeros++;
   return writeDigits(to, rest, exponent + zeros);
 }
 
@@ -165,18 +164,18 @@ function writeDigits(to: usize, digits: u64, exponent: i32): u32 {
   if (exponent < 0 && (exponent > -7 || abs(leading) < 4)) {
     const whole = count + exponent;
     if (whole > 0) {
-      memory.copy(to + whole + 1, to + whole, -exponent);
+      copyBytes(to + whole + 1, to + whole, -exponent);
       store<u8>(to + whole, 46);
       return count + 1;
     }
-    memory.copy(to + 2 - whole, to, count);
+    copyBytes(to + 2 - whole, to, count);
     memory.fill(to, 48, 2 - whole);
     store<u8>(to, 46, 1);
     return count + 2 - whole;
   }
   let at = to + 1;
   if (count > 1) {
-    memory.copy(to + 2, to + 1, count - 1);
+    copyBytes(to + 2, to + 1, count - 1);
     store<u8>(to, 46, 1);
     at = to + count + 1;
   }

@@ -15,6 +15,18 @@ function countDigits(value: u64): u32 {
   return rest >= 10 ? count + 1 : count;
 }
 
+/** Returns the text of a number below 10 ** 8, with zeros in front. Each step divides all parts of the word at once. */
+// @ts-ignore: decorator
+@inline
+function eightDigits(value: u64): u64 {
+  const upper = <u64>(<u32>value / 10000);
+  const fours = upper | ((value - upper * 10000) << 32);
+  const hundreds = ((fours * 10486) >> 20) & 0x7f0000007f;
+  const twos = hundreds | ((fours - hundreds * 100) << 16);
+  const tens = ((twos * 103) >> 10) & 0x000f000f000f000f;
+  return tens | ((twos - tens * 10) << 8) | 0x3030303030303030;
+}
+
 /** Writes an unsigned number of at most 20 digits, and returns its length. */
 export function writeUnsigned(to: usize, value: u64): u32 {
   if (value < 10) {
@@ -31,14 +43,10 @@ export function writeUnsigned(to: usize, value: u64): u32 {
   let at = to + count;
   let rest = value;
   // 64-bit divisions are slow, so each of them separates eight digits.
-  while (rest > 0xffffffff) {
+  while (rest >= 100000000) {
     const next = rest / 100000000;
-    let digits = <u32>(rest - next * 100000000);
-    for (const start = at - 8; at > start; ) {
-      const others = digits / 10;
-      store<u8>(--at, <u8>(48 + digits - others * 10));
-      digits = others;
-    }
+    at -= 8;
+    store<u64>(at, eightDigits(rest - next * 100000000));
     rest = next;
   }
   let small = <u32>rest;
