@@ -117,6 +117,20 @@ function finish(harness: Harness, other: Harness): void {
 }
 
 describe('a long command', () => {
+  for (const name of ['ZUNIONSTORE', 'ZINTERSTORE', 'ZDIFFSTORE']) {
+    it(`${name} ends the call, so that a second one doesn't share its turn`, () => {
+      const harness = makeHarness({ shards: 1 });
+      for (let from = 0; from < engineLimits.scoreOperationElementsMax; from += 2048) {
+        run(harness, ['ZADD', 'k', ...all.slice(from, from + 2048).flatMap(sortedSet.fill)]);
+      }
+      const { engine, connection } = harness;
+      const command = frame(name, '{k}result', '1', 'k');
+      engine.input.set(Buffer.concat([command, command]));
+      engine.execute(connection, engine.input.byteOffset, 0, 2 * command.length, 0, nowMs, 1);
+      expect(engine.result.consumed).to.equal(command.length);
+    });
+  }
+
   it('runs in slices if a sorted set has only some thousand members', () => {
     const harness = makeHarness({ shards: 1 });
     run(harness, ['ZADD', 'k', ...all.slice(0, 4000).flatMap(sortedSet.fill)]);

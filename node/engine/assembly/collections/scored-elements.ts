@@ -142,6 +142,8 @@ function mergeInto(thread: Thread, page: usize, target: Target, list: usize, cou
 export function storeScored(thread: Thread, target: Target, list: usize, count: u32, expiryMs: i64): i32 {
   const bytes = bytesOfScored(list, count);
   if (bytes > LISTED_BYTES_MAX) return failLongList(thread);
+  // Storing members takes at least as long as returning them.
+  thread.work += count >> 4;
   let to = buildPage(thread, target, <u32>bytes);
   if (to == 0) return failOutOfMemory(thread);
   for (let index: u32 = 0; index < count; index++) to = writeScored(to, scoredAt(list, index));
