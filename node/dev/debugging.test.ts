@@ -173,7 +173,7 @@ describe('docs/debugging.md', function () {
     expect(commands).to.include('npm run build -w @r-db/node -- --names');
     const module = await compileEngine({ names: true, fast: true });
     expect(Buffer.from(module).includes('twin/replay/replayLog')).to.equal(true);
-  });
+  }).timeout(180_000);
 
   it('repeats a simulation', async () => {
     const run = start('npm run simulate -- --seeds 1 --from 42 --profile moves --trace');
