@@ -42,8 +42,11 @@ export const forwardingLimits = {
   abandonedRoomShare: 1 / 4,
   /** After this time, commands that still find no room are refused. Shorter: they don't outlast a failover. */
   forwardingRoomPatienceMs: 15_000,
-  /** How long a client can read nothing, while commands wait both for this room and for that of its reply. Shorter: brief stalls end connections. */
-  blockingReaderMs: 1_000,
+  /**
+   * How long a client can read nothing, while commands wait both for this room and for that of its reply. Shorter: steady
+   * readers are disconnected, because the kernel reports progress in steps of over 1 MiB. Longer: more waiters are refused.
+   */
+  blockingReaderMs: 5_000,
   /** A command that keeps no more than this is a part of `connectionBytes`. So an outage of other shards doesn't delay it. */
   shortForwardedBytes: 1792,
   /** The JavaScript objects of a request, without promises. Smaller estimates let commands exceed the memory limit. */
