@@ -20,6 +20,9 @@ export const shownLogLinesMax = 10;
 /** Test files that run at the same time. Two processors can serve their dozen pods. */
 export const concurrentFilesMax = 3;
 
+/** kubectl collects its garbage only at this size, which a usual call doesn't reach. */
+export const kubectlHeapBytesMax = 256 * 1024 * 1024;
+
 /** Shortest pause between two checks of a condition that has no event. */
 export const pollMs = 50;
 

@@ -1,4 +1,5 @@
 /** Runs kubectl and helm for the tests, and parses their output. */
+import { kubectlHeapBytesMax } from '../cluster/limits.ts';
 import { type Ran, runCommand, tryCommand } from '../cluster/run-command.ts';
 import { testEnvironment } from './environment.ts';
 
@@ -25,14 +26,17 @@ export interface Condition {
   readonly message: string;
 }
 
+/** With the defaults of Go, kubectl spends a third of its processor time on collecting garbage. */
+const environment = { ...process.env, GOGC: 'off', GOMEMLIMIT: `${kubectlHeapBytesMax}` };
+
 /** Runs kubectl. Throws CommandFailed with its output. */
 export function kubectl(...args: readonly string[]): Promise<string> {
-  return runCommand(words(args));
+  return runCommand(words(args), { environment });
 }
 
 /** Runs kubectl and returns its exit code and output. */
 export function tryKubectl(args: readonly string[], input?: string): Promise<Ran> {
-  return tryCommand(words(args), input === undefined ? {} : { input });
+  return tryCommand(words(args), input === undefined ? { environment } : { environment, input });
 }
 
 /** `kubectl get ARGS -o json`. */
@@ -48,7 +52,7 @@ export async function getItems<T = KubernetesObject>(...args: readonly string[])
 /** Applies objects like a user. JSON is valid YAML. */
 export async function apply(...objects: readonly unknown[]): Promise<string> {
   const input = objects.map((object) => JSON.stringify(object)).join('\n---\n');
-  return await runCommand(words(['apply', '-f', '-']), { input });
+  return await runCommand(words(['apply', '-f', '-']), { environment, input });
 }
 
 /** Runs `kubectl wait` until a condition holds. Throws CommandFailed at the deadline. */
