@@ -9,18 +9,28 @@ import { runCommand, runInTerminal, tryCommand } from './cluster/run-command.ts'
 import { environmentVariable, type TestEnvironment } from './support/environment.ts';
 import type { Totals } from './support/reporter.ts';
 
+/** Files that run one after the other, in one process. */
+type Sequence = readonly string[];
+
 /**
- * These files run at the same time, the longest first. They wait for timers most of the time, or are
- * short. They measure no latency, and change neither hosts, the operator nor a shared cluster.
+ * The stages run before all other files. The sequences of a stage run at the same time, the longest
+ * first. They measure no latency, and use no shared cluster.
  */
-const concurrentFiles = [
-  'backup.own.e2e.ts',
-  'autoscaling.own.e2e.ts',
-  'users.own.e2e.ts',
-  'hibernation.own.e2e.ts',
-  'invalid.e2e.ts',
-  'leases.e2e.ts',
+const stages: readonly (readonly Sequence[])[] = [
+  // The first one drains and cuts hosts, which the benchmarks don't use.
+  [['administrators.own.e2e.ts'], ['bench.own.e2e.ts']],
+  // These wait for timers most of the time, or are short. They change neither hosts nor the operator.
+  // The first three have long deadlines, so a host that was cut has time to connect again.
+  [
+    ['backup.own.e2e.ts'],
+    ['autoscaling.own.e2e.ts'],
+    ['users.own.e2e.ts'],
+    ['hibernation.own.e2e.ts'],
+    ['invalid.e2e.ts'],
+    ['leases.e2e.ts'],
+  ],
 ];
+const concurrentFiles = stages.flat(2);
 
 /** Default timeout of a test. Most take a second. */
 const testMs = 60_000;
@@ -58,17 +68,23 @@ function isChosen(name: string, tests: TestEnvironment): boolean {
 
 /**
  * The parallel mode of mocha reports a failure only after the file has deleted its objects. So each
- * file gets its own mocha, whose reporter collects them in time.
+ * sequence gets its own mocha, whose reporter collects them in time.
  */
 async function runConcurrentFiles(tests: TestEnvironment): Promise<Totals[]> {
   const installer = join(import.meta.dirname, 'support', 'install-operator.ts');
   await runCommand(...nodeCommand(tests, [installer]));
-  const waiting = concurrentFiles.values();
+  const results: Totals[] = [];
+  for (const stage of stages) results.push(...(await runStage(tests, stage)));
+  return results;
+}
+
+async function runStage(tests: TestEnvironment, stage: readonly Sequence[]): Promise<Totals[]> {
+  const waiting = stage.values();
   const ended: [report: string, code: number][] = [];
   const runWaitingFiles = async (): Promise<void> => {
-    for (const name of waiting) {
-      const report = join(tests.reports, `totals-${name}.json`);
-      const command = nodeCommand({ ...tests, hasOperator: true }, mochaWords([name], report));
+    for (const files of waiting) {
+      const report = join(tests.reports, `totals-${files[0]}.json`);
+      const command = nodeCommand({ ...tests, hasOperator: true }, mochaWords(files, report));
       const { code, stdout, stderr } = await tryCommand(...command);
       process.stdout.write(stdout);
       process.stderr.write(stderr);
