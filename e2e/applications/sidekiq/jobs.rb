@@ -4,14 +4,16 @@ require "sidekiq/api"
 require "set"
 
 $stdout.sync = true
-Sidekiq.average_scheduled_poll_interval = 1 if Sidekiq.server?
+# Without this option, a worker waits ten more seconds before it first looks for due jobs.
+Sidekiq.options[:poll_interval_average] = 1 if Sidekiq.server?
 
 class Job
   include Sidekiq::Worker
 
   FAILED = Set.new
 
-  sidekiq_retry_in { 0 }
+  # Sidekiq would replace 0 with its default of 15 seconds.
+  sidekiq_retry_in { 1 }
 
   def perform(name)
     raise "fails once" if name.start_with?("failing") && FAILED.add?(name)
