@@ -26,7 +26,11 @@ const stages: readonly (readonly Sequence[])[] = [
     ['autoscaling.own.e2e.ts'],
     ['users.own.e2e.ts'],
     ['hibernation.own.e2e.ts'],
+    // Only one PolicyEngine can run at a time.
+    ['import.own.e2e.ts', 'network-policy.own.e2e.ts'],
     ['invalid.e2e.ts'],
+    ['pictures.own.e2e.ts'],
+    ['image.own.e2e.ts'],
     ['leases.e2e.ts'],
   ],
 ];

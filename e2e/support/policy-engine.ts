@@ -1,5 +1,6 @@
 /**
- * Keeps the rules of the hosts equal to the NetworkPolicies of the cluster while pods come and go.
+ * Keeps the rules of the hosts equal to the NetworkPolicies of a namespace while pods come and go.
+ * Only one engine can run at a time.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hosts, inside } from '../cluster/layout.ts';
@@ -12,17 +13,23 @@ import {
 } from '../cluster/policies.ts';
 import { runCommand, tryCommand } from '../cluster/run-command.ts';
 import { listObjects } from './api-server.ts';
+import { operatorNamespace } from './operator.ts';
 
 const lookAgainMs = 500;
 
 export class PolicyEngine implements AsyncDisposable {
   readonly #stop = new AbortController();
   readonly #rules = new Map<string, string>();
+  readonly #namespaces: readonly string[];
   #running: Promise<void> = Promise.resolve();
 
-  /** Resolves when the current policies are active. */
-  static async start(): Promise<PolicyEngine> {
-    const engine = new PolicyEngine();
+  private constructor(namespaces: readonly string[]) {
+    this.#namespaces = namespaces;
+  }
+
+  /** Resolves when the current policies of the test and of the operator are active. */
+  static async start(testNamespace: string): Promise<PolicyEngine> {
+    const engine = new PolicyEngine([testNamespace, operatorNamespace]);
     await engine.apply();
     for (const { namespace } of hosts) {
       await runCommand([...iptables(namespace), '-I', 'FORWARD', '-j', policyChain]);
@@ -35,11 +42,12 @@ export class PolicyEngine implements AsyncDisposable {
 
   /** Reads the cluster, and changes the rules of the hosts that need it. */
   async apply(): Promise<void> {
-    const [policies, pods, namespaces] = await Promise.all([
+    const [all, pods, namespaces] = await Promise.all([
       listObjects<NetworkPolicy>('NetworkPolicy'),
       listObjects<PolicyPod>('Pod'),
       listObjects<PolicyNamespace>('Namespace'),
     ]);
+    const policies = all.filter(({ metadata }) => this.#namespaces.includes(metadata.namespace));
     for (const host of hosts) {
       const input = policyRules(host, { policies, pods, namespaces });
       if (this.#rules.get(host.name) === input) continue;

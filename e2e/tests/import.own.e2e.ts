@@ -25,7 +25,7 @@ describe('an import on Kubernetes', function () {
     await requireOperator();
     await deleteNamespace(namespace);
     await makeNamespace(namespace);
-    engine = await PolicyEngine.start();
+    engine = await PolicyEngine.start(namespace);
     // Pods reach this address, because the tests run in the network of the cluster.
     const access = ['--bind', controlPlane.address, '--requirepass', password];
     // It writes no files, and copies for replicas begin at once.

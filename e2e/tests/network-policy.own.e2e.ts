@@ -34,7 +34,7 @@ describe('the NetworkPolicy of a cluster', function () {
     await apply(scriptPod({ name: 'stranger', namespace, image, script }));
     await makeCluster(namespace, name, { shards: 4 }, 60);
     await wait('condition=Ready', 60, '-n', namespace, 'pod/stranger');
-    engine = await PolicyEngine.start();
+    engine = await PolicyEngine.start(namespace);
   });
   after(async () => {
     await engine?.[Symbol.asyncDispose]();

@@ -31,7 +31,7 @@ describe('clients outside of Kubernetes', function () {
     await makeNamespace(namespace);
     // With few shards, a node may lead none, and then CLUSTER SLOTS doesn't name it.
     await makeCluster(namespace, name, { shards: 12, service: { type: 'NodePort' } }, 60);
-    engine = await PolicyEngine.start();
+    engine = await PolicyEngine.start(namespace);
   });
   after(async () => {
     await engine?.[Symbol.asyncDispose]();
