@@ -75,22 +75,6 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
     }
   };
 
-  it('a leader that is stopped for 10 s', async () => {
-    const findings = await silence(
-      'SIGSTOP of a leader for 10 s',
-      (pod) => signalPod(pod, 'SIGSTOP'),
-      { end: (pod) => signalPod(pod, 'SIGCONT') },
-    );
-    expectBelow(findings, againWithinMs);
-  });
-
-  it('a leader that is cut from everything for 10 s', async () => {
-    const findings = await silence('network of a leader cut for 10 s', ({ status }) =>
-      cut(status.podIP, 'all'),
-    );
-    expectBelow(findings, againWithinMs);
-  });
-
   it('a leader that is cut from the API server for 10 s: nobody notices', async () => {
     // Clients would notice a hand-over if the leader can't learn its result.
     await waitUntilLeadersReturn(three);
@@ -136,6 +120,23 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
     await heal();
     await wait('condition=Ready', 15, ...inNamespace, nameOf(pod));
     await wait('condition=InSync', 60, ...cluster);
+  });
+
+  // These come last, because the first test would wait half a minute until the leaders return.
+  it('a leader that is stopped for 10 s', async () => {
+    const findings = await silence(
+      'SIGSTOP of a leader for 10 s',
+      (pod) => signalPod(pod, 'SIGSTOP'),
+      { end: (pod) => signalPod(pod, 'SIGCONT') },
+    );
+    expectBelow(findings, againWithinMs);
+  });
+
+  it('a leader that is cut from everything for 10 s', async () => {
+    const findings = await silence('network of a leader cut for 10 s', ({ status }) =>
+      cut(status.podIP, 'all'),
+    );
+    expectBelow(findings, againWithinMs);
   });
 });
 
