@@ -81,6 +81,8 @@ export async function startControlPlane(layout: Layout, kube: string): Promise<v
     ...['--controllers', '*,-bootstrapsigner,-tokencleaner'],
     // A lost node must be noticed within the time of a test.
     ...['--node-monitor-grace-period', '20s'],
+    // By default, a test would wait up to 15 s for each decision of an autoscaler.
+    ...['--horizontal-pod-autoscaler-sync-period', '5s'],
   );
   start(
     'scheduler',
