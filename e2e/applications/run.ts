@@ -1,5 +1,6 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
+import { layoutFrom } from '../cluster/layout.ts';
 import { runInTerminal } from '../cluster/run-command.ts';
 import { testMs } from './support/limits.ts';
 
@@ -20,5 +21,11 @@ export async function runApplicationTests(
     ...(grep === undefined ? [] : ['--grep', grep]),
     ...globSync(join(import.meta.dirname, '*', '*.e2e.ts')).sort(),
   ];
-  return await runInTerminal(mocha, { directory: checkout, environment: process.env });
+  const environment = {
+    ...process.env,
+    // Many images forbid Python to keep compiled code. Then each start compiles all packages again.
+    PYTHONDONTWRITEBYTECODE: undefined,
+    PYTHONPYCACHEPREFIX: join(layoutFrom(process.env, checkout).cache, 'python-bytecode'),
+  };
+  return await runInTerminal(mocha, { directory: checkout, environment });
 }
