@@ -68,8 +68,9 @@ describe('commands behind a reply that their client does not read', () => {
     const reader = await node.sendUnread(300);
     await node.client.expect(script, ':7\r\n');
     node.served.lead(0, undefined);
+    const repeated = node.statistics.sum('repeatedRequests');
     const end = readEnd(reader);
-    await until(() => node.statistics.sum('repeatedRequests') > 0);
+    await until(() => node.statistics.sum('repeatedRequests') > repeated);
     expect(node.statistics.sum('heldLocalBytes')).to.be.at.least(roomBytes);
     node.served.lead(0, 1);
     expect(await end).to.equal('x\r\n:1\r\n');
