@@ -13,6 +13,7 @@ import type { User } from '../access/user.ts';
 import type { Operation, OperationResult } from '../engine/typed-operations.ts';
 import { ParkReason } from '../engine/types.ts';
 import type { RequestId } from '../replication/core/session-table.ts';
+import { serverLimits } from '../runtime/limits.ts';
 import {
   type Accepted,
   acceptOperation,
@@ -293,17 +294,24 @@ class BatchRun {
 
   /** Tries the operations again until the deadline. Returns those that still wait. */
   async waitFor(pending: Pending[], patience: WaitLimit): Promise<Pending[]> {
-    const { clock, engine } = this.#context;
-    const untilMs = Math.min(patience.deadlineMs, clock.monotonicMs() + parkMsMax);
+    const { batches, clock, engine } = this.#context;
+    const sinceMs = clock.monotonicMs();
+    const untilMs = Math.min(patience.deadlineMs, sinceMs + parkMsMax);
     let waiting = pending;
     while (waiting.length > 0 && !patience.cancelled()) {
       const leftMs = untilMs - clock.monotonicMs();
       if (leftMs <= 0) break;
       // The answer needs all operations, so it is enough to wait for one of the shards.
-      const shard = waiting[0]?.parked?.shard ?? 0;
-      await engine.waitForShard(shard, Math.min(leftMs, parkStepMsMax));
+      const parked = waiting[0]?.parked;
+      const shard = parked?.shard ?? 0;
       // Other sockets need their turn, even if the shard changes all the time.
-      await new Promise(setImmediate);
+      const changed = engine
+        .waitForShard(shard, Math.min(leftMs, parkStepMsMax))
+        .then(() => new Promise(setImmediate));
+      // By then, Redis commands can have sealed the next batch. So overdue operations don't wait that long.
+      const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.overdueMs;
+      const isFrozen = parked?.status === 'park' && parked.reason === ParkReason.Frozen;
+      await (isOverdue && isFrozen ? Promise.race([changed, batches.nextEnd(shard)]) : changed);
       waiting = await this.runOnce(waiting);
     }
     return waiting;

@@ -8,6 +8,7 @@ import {
 } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { ParkReason } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { batchSliceAppends } from './limits.ts';
 import { callUnary, makeTopology, startGrpcHarness } from './testing/grpc-harness.ts';
@@ -69,6 +70,29 @@ describe('gRPC calls that arrive at once', () => {
     const most = await mostInOneTurn(workMs, () => callUnary(keyValue, keyValue.batch, request));
     expect(engine.executed).to.have.length(200);
     expect(most).to.be.at.most(mostMs + 2 * batchSliceAppends);
+  });
+
+  it('get a shard whose next batch is always sealed in the turn of the commit', async () => {
+    const engine = new MemoryEngine({ shards: 1 });
+    engine.leadAll();
+    engine.parked.set(0, ParkReason.Frozen);
+    let nowMs = 1;
+    await using harness = await startGrpcHarness(engine.asEngine(), { monotonicMs: () => nowMs });
+    const { batches, keyValue } = harness;
+    const append = op({ $case: 'append', value: { key: bytes('a'), value: bytes('x'), ...none } });
+    const answer = callUnary(keyValue, keyValue.batch, batchOf({ operations: [append] }));
+    for (const batch of [1, 2]) {
+      await engine.waiting(0);
+      nowMs += serverLimits.overdueMs;
+      setImmediate(() => engine.parked.set(0, ParkReason.Frozen));
+      engine.unpark(0);
+      batches.resolve(0, batch, 'committed');
+    }
+    await new Promise(setImmediate);
+    const executed = [...engine.executed];
+    engine.unpark(0);
+    await answer;
+    expect(executed).to.deep.equal(['a']);
   });
 
   it('keep the order of a key whose shard splits between two slices', async () => {

@@ -35,6 +35,7 @@ export class Batches {
   readonly #options: BatchesOptions;
   /** The index is the shard. */
   readonly #waiting: (readonly Waiting[])[] = [];
+  readonly #nextEnds = new Map<number, PromiseWithResolvers<void>>();
 
   constructor(options: BatchesOptions) {
     this.#options = options;
@@ -68,7 +69,16 @@ export class Batches {
     return promises;
   }
 
+  /** Resolves at the next outcome of a batch of this shard. Only the replication home learns all of them. */
+  nextEnd(shard: number): Promise<void> {
+    const end = this.#nextEnds.get(shard) ?? Promise.withResolvers<void>();
+    this.#nextEnds.set(shard, end);
+    return end.promise;
+  }
+
   resolve(shard: number, batch: number, outcome: Outcome): void {
+    this.#nextEnds.get(shard)?.resolve();
+    this.#nextEnds.delete(shard);
     const waiting = this.#waiting[shard];
     if (waiting === undefined) return;
     const resolved = waiting.find((one) => one.batch === batch);

@@ -28,6 +28,7 @@ export interface GrpcHarness extends AsyncDisposable {
   readonly address: string;
   readonly keyValue: KeyValueClient;
   readonly cluster: ClusterClient;
+  readonly batches: Batches;
   readonly sessions: (shard: number) => Sessions;
   readonly faults: unknown[];
   /** Faults that would have ended a real process. */
@@ -75,6 +76,7 @@ export async function startGrpcHarness(
   const listeners = new Set<() => void>();
   let current: Topology | undefined;
   const clock = { nowMs: () => Date.now(), monotonicMs };
+  const batches = new Batches({ engine, onGathered: () => undefined });
   const server = await startGrpcServer({
     users,
     engine,
@@ -94,7 +96,7 @@ export async function startGrpcHarness(
       version: '0.1.0',
     },
     figures: () => ({ uptimeMs: 1234.5, connections: 3, anyPort: 6380 }),
-    batches: new Batches({ engine, onGathered: () => undefined }),
+    batches,
     otherLeader: (shard) => otherLeaders.get(shard),
     sessions,
     isReplicated: () => isReplicated,
@@ -126,6 +128,7 @@ export async function startGrpcHarness(
     address,
     keyValue,
     cluster,
+    batches,
     sessions,
     faults,
     unrecorded,
