@@ -248,7 +248,9 @@ describe('agent', () => {
     await node.topology(allLed);
     server.setOutage('frozen');
     expect(await node.agent.shutdown(50)).to.equal(false);
-    expect(node.log.lines.join()).to.contain('warn still handing over shards');
+    expect(node.log.lines.join()).to.match(
+      /warn still handing over shards.*only copy is here is lost/,
+    );
     expect(node.leads).to.have.length(shardCount);
   });
 

@@ -291,7 +291,8 @@ export class Agent implements AsyncDisposable {
     const cancelWarning = scheduler.after(Math.min(limits.slowShutdownMs, graceMs / 2), () =>
       log.warn(
         { graceMs },
-        'still handing over shards: this needs the API server, and other nodes that are in sync',
+        'still handing over shards: this needs the API server, and other nodes that are in sync. ' +
+          'Without a volume, a shard whose only copy is here is lost when the grace period ends',
       ),
     );
     const ended = this.#allStopped.promise.then(() => this.#nodeLease.recordEnd());
