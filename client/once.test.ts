@@ -2,7 +2,8 @@ import { keyToShard } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { afterEach, describe, it } from 'mocha';
-import { type Client, type ConnectOptions, connect, RdbError } from './mod.ts';
+import { type Client, type ConnectOptions, connect } from './mod.ts';
+import { failureOf } from './testing/failure-of.ts';
 import { type FakeCluster, startFakeCluster } from './testing/fake-grpc-cluster.ts';
 import type { Fault } from './testing/fake-grpc-node.ts';
 
@@ -193,13 +194,3 @@ describe('writes with request IDs', () => {
     );
   }).timeout(60_000);
 });
-
-async function failureOf(promise: Promise<unknown>): Promise<RdbError> {
-  try {
-    await promise;
-  } catch (error) {
-    if (error instanceof RdbError) return error;
-    throw error;
-  }
-  throw new Error('the call did not fail');
-}

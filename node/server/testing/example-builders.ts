@@ -1,7 +1,15 @@
 /** Builds the bytes of the examples in `expensive-commands.ts`. They are long, so each is made only when a test needs it. */
+import { engineLimits } from '../../engine/limits.ts';
 import { encode } from './raw-client.ts';
 
 type Words = readonly (string | Uint8Array)[];
+
+/** The most arguments behind the name of a command. */
+export const argumentsMax = engineLimits.commandArgumentsMax - 1;
+/** A pattern that takes long to match. */
+export const stars = `${'*?'.repeat(20)}!`;
+/** Clients of RESP3 can continue with other commands. */
+export const listen = one('HELLO', '3');
 
 export const mebibytes = (count: number): Buffer => Buffer.alloc(count * 2 ** 20, 'x');
 

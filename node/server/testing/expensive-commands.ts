@@ -4,16 +4,24 @@
  */
 import { createHash } from 'node:crypto';
 import { engineLimits } from '../../engine/limits.ts';
-import { all, keys, mebibytes, one, pipeline } from './example-builders.ts';
+import {
+  all,
+  argumentsMax,
+  keys,
+  listen,
+  mebibytes,
+  one,
+  pipeline,
+  stars,
+} from './example-builders.ts';
 import { expensiveCollectionCommands, type Stage } from './expensive-collection-commands.ts';
+import { expensivePubsub } from './expensive-pubsub-commands.ts';
 import { encode } from './raw-client.ts';
 
-const argumentsMax = engineLimits.commandArgumentsMax - 1;
 const { transactionArgumentsMax } = engineLimits;
 /** `cache.set_many` of Django with as many keys as MSET. Longer transactions have the time of a script. */
 const shortTransactionArguments = 20_481;
 const longKey = `{t}${'a'.repeat(60_000)}`;
-const stars = `${'*?'.repeat(20)}!`;
 
 const long = one('SET', '{t}long', mebibytes(8));
 
@@ -92,60 +100,11 @@ export const longScripts = new Map([
   }),
 ]);
 
-/** Clients of RESP3 can continue with other commands. */
-const listen = one('HELLO', '3');
-const channels = keys(1000, ':channel');
-const allChannels = keys(argumentsMax, ':channel');
-/** Each match of a pattern takes long. */
-const slowPatterns = Array.from({ length: 500 }, (_, index) => `${'*a'.repeat(50)}${index}`);
-
 /** All have other lengths, and none begins with another one. */
 const prefixes = Array.from({ length: 250 }, (_, index) => [
   'PREFIX',
   `${'p'.repeat(index)}${index === 249 ? 'p' : 'x'}`,
 ]).flat();
-
-const expensivePubsub: Readonly<Record<string, () => Buffer>> = {
-  PUBLISH: all(
-    listen,
-    one('PSUBSCRIBE', ...slowPatterns),
-    pipeline(100, (key) => ['PUBLISH', `${'a'.repeat(200)}${key}`, 'x']),
-    one('PUNSUBSCRIBE'),
-    one('SUBSCRIBE', 'news'),
-    pipeline(20_000, () => ['PUBLISH', 'news', 'message']),
-    one('PUBLISH', 'news', mebibytes(8)),
-    one('PUBLISH', 'a'.repeat(60_000), mebibytes(8)),
-    // The last messages can follow the reply to the next command.
-    one('UNSUBSCRIBE'),
-  ),
-  SUBSCRIBE: all(listen, () => encode(['SUBSCRIBE', ...Array(6).fill(allChannels).flat()])),
-  UNSUBSCRIBE: all(
-    listen,
-    () => encode(['SUBSCRIBE', ...allChannels]),
-    pipeline(1000, () => ['UNSUBSCRIBE', 'nosuch']),
-    one('UNSUBSCRIBE'),
-  ),
-  PSUBSCRIBE: all(listen, () => encode(['PSUBSCRIBE', ...allChannels])),
-  PUNSUBSCRIBE: all(listen, () => encode(['PSUBSCRIBE', ...allChannels]), one('PUNSUBSCRIBE')),
-  SPUBLISH: all(
-    listen,
-    one('SSUBSCRIBE', 'news'),
-    pipeline(10_000, () => ['SPUBLISH', 'news', 'message']),
-    one('SUNSUBSCRIBE'),
-  ),
-  SSUBSCRIBE: all(listen, () => encode(['SSUBSCRIBE', ...channels])),
-  SUNSUBSCRIBE: all(listen, () => encode(['SSUBSCRIBE', ...channels]), one('SUNSUBSCRIBE')),
-  'PUBSUB CHANNELS': all(
-    listen,
-    () => encode(['SUBSCRIBE', ...allChannels]),
-    pipeline(10, () => ['PUBSUB', 'CHANNELS', stars]),
-    one('PUBSUB', 'CHANNELS'),
-  ),
-  'PUBSUB NUMSUB': () => encode(['PUBSUB', 'NUMSUB', ...channels]),
-  'PUBSUB NUMPAT': pipeline(1000, () => ['PUBSUB', 'NUMPAT']),
-  'PUBSUB SHARDCHANNELS': pipeline(1000, () => ['PUBSUB', 'SHARDCHANNELS']),
-  'PUBSUB SHARDNUMSUB': () => encode(['PUBSUB', 'SHARDNUMSUB', ...channels]),
-};
 
 export const expensiveCommands: Readonly<Record<string, (() => Buffer) | readonly Stage[]>> = {
   GET: all(
