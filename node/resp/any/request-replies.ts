@@ -1,5 +1,5 @@
 /**
- * Collects the replies of one request (request-executor.ts), and converts them to and from records of
+ * Collects the replies of one request (request-execution.ts), and converts them to and from records of
  * the session table. Each `end` is a byte offset in the commands of the request.
  */
 import { refuseLastReply } from './too-long-replies.ts';

@@ -1,0 +1,444 @@
+/**
+ * One attempt to execute a request (request-executor.ts).
+ *
+ * A request with writes has an ID, and is executed once, however often it is sent
+ * (rule: retry-executed-again). Each engine call is a part of the request, with its own number. The
+ * leader records the replies of a part in the same log entry as its writes. The first writing part
+ * also contains the replies to the reads before it, so a repeated request reads nothing newer.
+ */
+
+import { unreachable } from '@r-db/proto/unreachable.ts';
+import { type Engine, ParkReason, Stop } from '../../engine/types.ts';
+import type { Holder, Outcome } from '../../replication/batches.ts';
+import type { RequestId } from '../../replication/core/session-table.ts';
+import type {
+  ForwardedOutcome,
+  ForwardedRequest,
+} from '../../replication/peers/forwarded-messages.ts';
+import { serverLimits } from '../../runtime/limits.ts';
+import { costOfCall } from '../call-cost.ts';
+import { word } from '../commands/command.ts';
+import { frameEnd } from '../frame.ts';
+import { type Parked, patiencePromises } from '../parking.ts';
+import { Reply } from '../resp-reply.ts';
+import { scriptPermission } from '../script-permission.ts';
+import type { EngineHandles } from './engine-handles.ts';
+import { forwardingLimits } from './limits.ts';
+import type { ExecutorContext, Requester } from './request-executor.ts';
+import { RequestReplies } from './request-replies.ts';
+import { ShardCaller } from './shard-caller.ts';
+
+const nothing = Buffer.alloc(0);
+/** Their replies don't depend on a shard. */
+const commandsOfNode: ReadonlySet<string> = new Set([
+  ...['CHANGEDKEYS', 'CLIENT', 'COUNTRECEIVERS', 'EVENTTYPES', 'PUBSUB', 'SCRIPT'],
+  ...['BGREWRITEAOF', 'BGSAVE', 'LASTSAVE', 'SAVE'],
+]);
+/** The beginning of a transaction (any-transaction.ts). */
+const transaction = /^\*\d+\r\n\$\d+\r\n(MULTI|WATCHVERSION)\r\n/;
+const transactionBytes = 32;
+
+interface ExecutionOptions {
+  readonly context: ExecutorContext;
+  readonly handles: EngineHandles;
+  readonly handle: number;
+  readonly request: ForwardedRequest;
+  readonly requester: Requester;
+}
+
+export class RequestExecution implements Parked, Holder {
+  parkedUntilMs = 0;
+  #parkedSinceMs = 0;
+  readonly #options: ExecutionOptions;
+  /** Length of the commands that were executed. */
+  #at = 0;
+  readonly #replies = new RequestReplies();
+  /** Number of parts with a record. */
+  #recorded = 0;
+  /** This attempt has executed a part. */
+  #hasExecuted = false;
+  /** A part is committed, so a refused batch can't undo the whole request. */
+  #hasFinalPart = false;
+  /** Batches in flight that the replies depend on. */
+  #batches = 0;
+  #failure: ForwardedOutcome | undefined;
+  #replyBytes = 0;
+  /**
+   * The answer contains only the first replies, because they are long or the shard has split. The
+   * client's node requests the others later.
+   */
+  #isPartial = false;
+  /** The engine has not finished the last reply. */
+  #isCutOff = false;
+  /** The shard of the request, and whether some of the slots now belong to another one. */
+  #shard = 0;
+  /** When the request stops waiting for eviction, monotonic milliseconds; 0: it has not waited. */
+  #roomUntilMs = 0;
+  #isDivided = false;
+  /** Waits for the shard, or for the next event-loop turn. */
+  #waits = false;
+  /** The last wait was for memory. */
+  #waitsForMemory = false;
+
+  constructor(options: ExecutionOptions) {
+    this.#options = options;
+  }
+
+  run(): void {
+    try {
+      this.#runParts();
+    } catch (fault) {
+      this.#options.requester.onFault?.();
+      throw fault;
+    }
+  }
+
+  #runParts(): void {
+    const { context, request, requester } = this.#options;
+    const { length } = request.commands;
+    while (this.#at < length && this.#failure === undefined && !this.#isPartial) {
+      if (requester.isGone) this.#failure = 'not-executed';
+      else if (context.time.isOverAfter(length - this.#at)) {
+        this.#waits = true;
+        context.time.runLater(this.#resume);
+        return;
+      } else if (!this.#runPart()) return;
+    }
+    this.#finishIfCommitted();
+  }
+
+  readonly #resume = (): void => {
+    this.#waits = false;
+    this.run();
+  };
+
+  wake(): void {
+    this.#options.context.time.runWoken(this.#parkedSinceMs, this.#resume);
+  }
+
+  giveUp(): void {
+    this.#waits = false;
+    this.#failure ??= this.#waitsForMemory ? 'no-memory' : 'not-executed';
+    this.#finishIfCommitted();
+  }
+
+  /** Runs one engine call, or repeats its recorded answer. Returns false if it must wait. */
+  #runPart(): boolean {
+    const { context, request } = this.#options;
+    const { id } = request;
+    // Reads can be for several shards. The engine redirects those that this node doesn't lead.
+    if (id === undefined) return this.#execute(undefined);
+    const shard = this.#locateShard();
+    const serving = context.engine.serving(shard);
+    if (serving.role === 'elsewhere') {
+      this.#failure = 'not-executed';
+      return true;
+    }
+    const part = { ...id, number: id.number + this.#recorded };
+    const sessions = context.sessions(shard);
+    const found = sessions?.beginRequest(part, context.clock.nowMs()) ?? { kind: 'new' };
+    switch (found.kind) {
+      case 'new':
+        if (!this.#isDivided) return this.#execute(part);
+        // Both shards inherited the answers, so nobody has executed these commands.
+        this.#abandon(part);
+        this.#isPartial = true;
+        return true;
+      case 'pending':
+        return this.#park(shard, ParkReason.Frozen);
+      case 'ended':
+        this.#failure = 'session-ended';
+        return true;
+      case 'answered':
+        // After a failover, fewer replicas may hold the write than an acknowledged write needs.
+        if (serving.role === 'leader' && serving.writable) this.#repeat(found.result);
+        else this.#failure = 'unknown';
+        return true;
+      default:
+        return unreachable(found);
+    }
+  }
+
+  /**
+   * Finds the shard of the request, which can have split since the request was sent. Each split
+   * divides a range of slots, so the first and the last one are enough.
+   */
+  #locateShard(): number {
+    const { context, request } = this.#options;
+    const { shard, firstSlot, lastSlot } = request;
+    const { engine } = context;
+    // Older nodes send no slots. Slot 0 always belongs to shard 0.
+    this.#shard = lastSlot === 0 ? shard : engine.shardOfSlot(firstSlot);
+    this.#isDivided = lastSlot > firstSlot && engine.shardOfSlot(lastSlot) !== this.#shard;
+    return this.#shard;
+  }
+
+  /** Uses the recorded answer of an earlier attempt. */
+  #repeat(result: Uint8Array): void {
+    if (this.#replies.hasUnrecorded) {
+      // Another attempt has overtaken this one, whose connection can be inside of a transaction or a long reply.
+      this.#failure = 'unknown';
+      return;
+    }
+    this.#at = this.#replies.addRecord(result);
+    this.#hasFinalPart = true;
+    this.#markRecorded();
+  }
+
+  #execute(id: RequestId | undefined): boolean {
+    const { context, handles, handle, request } = this.#options;
+    const { engine, batches, clock, scripts } = context;
+    const { permission } = scripts;
+    scripts.permission = scriptPermission(request.keys);
+    const stop = handles.execute(handle, this.#commandsToRun(), this.#at, clock);
+    scripts.permission = permission;
+    if (stop === undefined) {
+      this.#abandon(id);
+      if (engine.parkForEviction(this.#shard)) return this.#park(this.#shard, ParkReason.Memory);
+      this.#failure = 'no-memory';
+      return true;
+    }
+    const { consumed, commands, outputEnd, shard, reason } = engine.result;
+    context.time.addWork(costOfCall(stop, engine.result, consumed));
+    const start = this.#at;
+    const end = start + consumed;
+    // The reply of a command in JavaScript comes later, so the record ends before this command.
+    this.#at = stop === Stop.Call ? this.#startOfLast(commands) : end;
+    if (outputEnd > 0) this.#replies.add(Buffer.from(engine.output.subarray(0, outputEnd)));
+    this.#replyBytes += outputEnd;
+    const isCopied = stop !== Stop.LongValue || this.#copyLongValue();
+    this.#options.context.pubsub.publishKept();
+    const held = batches.hold(this);
+    this.#batches += held;
+    const continues = engine.isInReply(handle);
+    if (!isCopied || (continues && this.#replyBytes > forwardingLimits.collectedReplyBytesMax)) {
+      if (continues) this.#at = frameEnd(request.commands, end, request.commands.length);
+      this.#cutOffReply();
+      this.#record(id, held > 0);
+      return true;
+    }
+    // The last reply can be the beginning of a long one, which the next engine calls continue.
+    const isWhole = consumed > 0 && !continues && !this.#isInTransaction;
+    this.#isPartial = isWhole && this.#replyBytes >= forwardingLimits.requestReplyBytes;
+    if (this.#at > start && isWhole) this.#record(id, held > 0);
+    else this.#abandon(id);
+    this.#at = end;
+    if (this.#isPartial) {
+      // The next command must neither wait nor run, because its failure would drop the replies.
+      handles.freeCommands();
+      return true;
+    }
+    switch (stop) {
+      case Stop.Done:
+      case Stop.OutputFull:
+      case Stop.LongValue:
+        return true;
+      case Stop.Park:
+        if (reason === ParkReason.Empty) return this.#replyEmpty();
+        if (this.#park(shard, reason)) return true;
+        if (reason === ParkReason.Memory) context.parking.awaitRoom(this, shard);
+        return false;
+      case Stop.Call: {
+        const isDone = this.#call();
+        handles.freeCommands();
+        return isDone;
+      }
+      case Stop.Incomplete:
+      case Stop.ProtocolError:
+        // A node forwards only whole commands.
+        this.#failure = 'not-executed';
+        return true;
+      default:
+        return unreachable(stop);
+    }
+  }
+
+  /** If the replies are long already, the engine only finishes the current one. Then they can be sent. */
+  #commandsToRun(): Uint8Array {
+    const { commands } = this.#options.request;
+    if (this.#replyBytes < forwardingLimits.requestReplyBytes || this.#isInTransaction) {
+      return commands;
+    }
+    return commands.subarray(0, frameEnd(commands, this.#at, commands.length));
+  }
+
+  /** The command that ends at `#at` gets an error, and is the last one of this answer. */
+  #cutOffReply(): void {
+    const { commands } = this.#options.request;
+    this.#replies.refuseLast(commands, this.#at);
+    this.#isPartial = true;
+    this.#isCutOff = true;
+  }
+
+  /**
+   * Whether EXEC has not run yet. A transaction has a single number, and nothing is written before EXEC. A record of its
+   * first commands would use the number of the next request.
+   */
+  get #isInTransaction(): boolean {
+    const { commands } = this.#options.request;
+    if (this.#at === commands.length) return false;
+    return transaction.test(Buffer.from(commands.subarray(0, transactionBytes)).toString('latin1'));
+  }
+
+  /**
+   * The command would wait for elements. The node of the client repeats it (blocking-request.ts), or the command that follows
+   * the null.
+   */
+  #replyEmpty(): true {
+    const { context, request } = this.#options;
+    const { engine } = context;
+    const { outputEnd, needed } = engine.result;
+    const { commands, protocol } = request;
+    this.#at = frameEnd(commands, this.#at, commands.length);
+    const reply = new Reply(protocol);
+    reply.nullArray();
+    this.#replies.add(reply.bytes());
+    if (needed > 0) this.#replies.add(engine.output.slice(outputEnd, outputEnd + needed));
+    return true;
+  }
+
+  /** Returns the start of the last of some commands that the engine has consumed. */
+  #startOfLast(count: number): number {
+    const { commands } = this.#options.request;
+    let at = this.#at;
+    for (let left = count - 1; left > 0; left--) at = frameEnd(commands, at, commands.length);
+    return at;
+  }
+
+  /**
+   * Runs a command in JavaScript. Its reply is valid if this node leads the shard all the time, and
+   * the shard doesn't split. Some commands only describe the node.
+   */
+  #call(): boolean {
+    const { context, request } = this.#options;
+    const { engine, dispatch } = context;
+    const { protocol, database } = request;
+    const shard = this.#locateShard();
+    if (this.#isDivided) {
+      this.#isPartial = true;
+      return true;
+    }
+    const isForNode = commandsOfNode.has(word(engine.result.arguments[0]));
+    const epoch = epochOf(engine, shard);
+    if (epoch === undefined && !isForNode) {
+      this.#failure = 'not-executed';
+      return true;
+    }
+    const reply = new Reply(protocol);
+    const finish = (): void => {
+      this.#replies.add(reply.bytes());
+      if (isForNode) return;
+      const hasSplit = this.#locateShard() !== shard || this.#isDivided;
+      if (hasSplit || epochOf(engine, shard) !== epoch) this.#failure = 'not-executed';
+    };
+    const isGone = (): boolean => this.#options.requester.isGone;
+    const caller = new ShardCaller({ protocol, shard, database, isGone });
+    const done = dispatch(caller, engine.result, reply);
+    if (done === undefined) {
+      finish();
+      return true;
+    }
+    this.#waits = true;
+    void done.then(() => {
+      finish();
+      this.#resume();
+    });
+    return false;
+  }
+
+  /** Returns false if it is too long. It can be a whole reply, such as that of HMGET. */
+  #copyLongValue(): boolean {
+    const { engine } = this.#options.context;
+    const { address, offset, length } = engine.result;
+    const { valueBytesMax } = engine.arena.options;
+    const fits = length <= Math.max(forwardingLimits.collectedReplyBytesMax, valueBytesMax);
+    if (fits) this.#replies.addLongValue(engine.view(address + offset, length));
+    engine.unpin(address);
+    this.#replyBytes += length;
+    return fits;
+  }
+
+  /** Records the replies since the last record, if the engine call has written. */
+  #record(id: RequestId | undefined, isUncommitted: boolean): void {
+    if (id === undefined) return;
+    const { context } = this.#options;
+    const shard = this.#shard;
+    const isAlone = !context.isReplicated(shard);
+    if (!isUncommitted && !isAlone) {
+      this.#abandon(id);
+      return;
+    }
+    const result = this.#replies.encodeRecord(this.#at);
+    const sessions = context.sessions(shard);
+    if (sessions?.recordAnswer(id, result) === false) this.#failure = 'unknown';
+    // If a later part failed, for example in a hand-over, no leader could repeat these replies.
+    if (sessions?.keepsAnswer(result) === false) this.#isPartial = true;
+    if (isAlone) sessions?.commitAlone(context.clock.nowMs());
+    this.#hasExecuted = true;
+    this.#hasFinalPart ||= isAlone;
+    this.#markRecorded();
+  }
+
+  #markRecorded(): void {
+    this.#recorded++;
+    this.#replies.markRecorded(this.#at);
+  }
+
+  #abandon(id: RequestId | undefined): void {
+    const { context } = this.#options;
+    if (id !== undefined) context.sessions(this.#shard)?.abandonRequest(id);
+  }
+
+  #park(shard: number, reason: ParkReason): boolean {
+    const { engine, clock, parking, promiseMs } = this.#options.context;
+    if (this.parkedUntilMs === 0) {
+      const promises = patiencePromises(engine.serving(shard));
+      this.#parkedSinceMs = clock.monotonicMs();
+      this.parkedUntilMs = this.#parkedSinceMs + promiseMs() * promises;
+    }
+    this.#waitsForMemory = reason === ParkReason.Memory;
+    if (this.#waitsForMemory) {
+      this.#roomUntilMs ||= clock.monotonicMs() + serverLimits.roomPatienceMs;
+      this.parkedUntilMs = this.#roomUntilMs;
+    }
+    if (parking.park(this, shard, reason === ParkReason.Frozen)) {
+      this.#waits = true;
+      return false;
+    }
+    this.#failure = 'not-executed';
+    return true;
+  }
+
+  resolved(outcome: Outcome): void {
+    this.#batches--;
+    this.#hasFinalPart ||= outcome === 'committed';
+    if (outcome !== 'committed') {
+      const isRefused = outcome === 'no-memory' && this.#recorded === 1 && !this.#hasFinalPart;
+      if (isRefused) this.#recorded = 0;
+      this.#failure ??= isRefused ? 'no-memory' : 'unknown';
+    }
+    if (!this.#waits) this.#finishIfCommitted();
+  }
+
+  #finishIfCommitted(): void {
+    if (this.#batches > 0) return;
+    const { handles, handle, requester, request } = this.#options;
+    if (this.#failure !== undefined) {
+      handles.drop(handle);
+      // The first commands may be executed, though the last ones are not.
+      const isPartlyExecuted =
+        this.#failure === 'session-ended' ? this.#hasExecuted : this.#recorded > 0;
+      requester.onAnswer(isPartlyExecuted ? 'unknown' : this.#failure, nothing);
+    } else {
+      if (this.#isCutOff) handles.drop(handle);
+      else handles.release(handle, request.protocol);
+      requester.onAnswer('executed', this.#replies.joinReplies());
+    }
+  }
+}
+
+/** Returns undefined if this node doesn't lead the shard. */
+function epochOf(engine: Engine, shard: number): number | undefined {
+  const serving = engine.serving(shard);
+  return serving.role === 'leader' ? serving.epoch : undefined;
+}
