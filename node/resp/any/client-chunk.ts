@@ -213,13 +213,7 @@ export class ClientChunk {
       const part = this.#parts[index] as Part;
       length += part.replyEnd - part.replyStart;
     }
-    const replies = length <= merged.length ? merged : Buffer.allocUnsafeSlow(length);
-    let at = 0;
-    for (let index = first; index < end; index++) {
-      const part = this.#parts[index] as Part;
-      at = copyRange(part.replies, part.replyStart, part.replyEnd, replies, at);
-      part.replies = nothing;
-    }
+    const replies = this.#takeReplies(end, length);
     this.#delivered = end;
     this.#isStuck = end === first;
     const isLast = end === this.#partCount;
@@ -231,6 +225,22 @@ export class ClientChunk {
       this.release();
     }
     onReplies({ replies, length, heldBytes, rest: isLast ? undefined : this });
+  }
+
+  /** Moves the undelivered replies before the part `end` into one buffer. They have `length` bytes. */
+  #takeReplies(end: number, length: number): Uint8Array {
+    const isLong = length > merged.length;
+    const whole = isLong ? findWholeBuffer(this.#parts.slice(this.#delivered, end)) : undefined;
+    const replies = whole ?? (isLong ? Buffer.allocUnsafeSlow(length) : merged);
+    let at = 0;
+    for (let index = this.#delivered; index < end; index++) {
+      const part = this.#parts[index] as Part;
+      if (whole === undefined) {
+        at = copyRange(part.replies, part.replyStart, part.replyEnd, replies, at);
+      }
+      part.replies = nothing;
+    }
+    return replies;
   }
 
   /** Returns the index of the first part without a reply. It never is inside of a split command. */
@@ -289,6 +299,17 @@ export class ClientChunk {
 }
 
 const isMissing = ({ replyEnd: end }: Part): boolean => end === 0;
+
+/** Returns the buffer that consists of exactly these replies, if there is one. It needs no copy. */
+function findWholeBuffer(parts: readonly Part[]): Uint8Array | undefined {
+  const { replies } = parts[0] as Part;
+  let at = 0;
+  for (const part of parts) {
+    if (part.replies !== replies || part.replyStart !== at) return undefined;
+    at = part.replyEnd;
+  }
+  return at === replies.length ? replies : undefined;
+}
 
 function newPart(): Part {
   return {

@@ -78,8 +78,12 @@ export const forwardingLimits = {
   collectedReplyBytesMax: 36 * mebibyte,
   /** Share of the data budget for replies to writes that wait for room. Less: fewer workers can take long jobs at once. */
   keptRepliesShare: 1 / 4,
-  /** How long they wait. By then, the clients that had the room and read nothing are disconnected. */
-  keptRepliesMs: 60_000,
+  /** How long replies wait for room at most. By then, the clients that had the room and read nothing are disconnected. */
+  waitingRepliesMs: 60_000,
+  /** How long replies that were requested again keep others from being requested. Longer: a frozen leader delays those of other nodes. */
+  expectedRepliesMs: 1_000,
+  /** Replies of unfinished requests from which a leader saves memory (unfinished-replies.ts). Fewer: short commands wait for long replies. */
+  unfinishedReplyBytes: 8 * mebibyte,
   /**
    * Channels in one question for their subscribers, and the length of their names. Both stay well below
    * the limits of a command, because other nodes would reject the question.

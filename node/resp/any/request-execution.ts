@@ -27,6 +27,7 @@ import { forwardingLimits } from './limits.ts';
 import type { ExecutorContext, Requester } from './request-executor.ts';
 import { RequestReplies } from './request-replies.ts';
 import { ShardCaller } from './shard-caller.ts';
+import type { UnfinishedReplies } from './unfinished-replies.ts';
 
 const nothing = Buffer.alloc(0);
 /** Their replies don't depend on a shard. */
@@ -41,6 +42,7 @@ const transactionBytes = 32;
 interface ExecutionOptions {
   readonly context: ExecutorContext;
   readonly handles: EngineHandles;
+  readonly unfinished: UnfinishedReplies;
   readonly handle: number;
   readonly request: ForwardedRequest;
   readonly requester: Requester;
@@ -68,8 +70,10 @@ export class RequestExecution implements Parked, Holder {
    * client's node requests the others later.
    */
   #isPartial = false;
-  /** The engine has not finished the last reply. */
+  /** The engine may not have finished the last command or reply. */
   #isCutOff = false;
+  /** All executed writes have their records, and the last reply is complete. */
+  #canStop = true;
   /** The shard of the request, and whether some of the slots now belong to another one. */
   #shard = 0;
   /** When the request stops waiting for eviction, monotonic milliseconds; 0: it has not waited. */
@@ -88,22 +92,28 @@ export class RequestExecution implements Parked, Holder {
     try {
       this.#runParts();
     } catch (fault) {
+      this.#options.unfinished.endPause(this);
       this.#options.requester.onFault?.();
       throw fault;
     }
   }
 
   #runParts(): void {
-    const { context, request, requester } = this.#options;
+    const { context, request, requester, unfinished } = this.#options;
     const { length } = request.commands;
     while (this.#at < length && this.#failure === undefined && !this.#isPartial) {
       if (requester.isGone) this.#failure = 'not-executed';
-      else if (context.time.isOverAfter(length - this.#at)) {
+      else if (context.time.isOverAfter(length - this.#at) || unfinished.mustYield(this)) {
         this.#waits = true;
+        unfinished.markPaused(this, this.#replyBytes);
         context.time.runLater(this.#resume);
         return;
-      } else if (!this.#runPart()) return;
+      } else if (!this.#runPart()) {
+        unfinished.endPause(this);
+        return;
+      }
     }
+    unfinished.endPause(this);
     this.#finishIfCommitted();
   }
 
@@ -186,7 +196,11 @@ export class RequestExecution implements Parked, Holder {
   }
 
   #execute(id: RequestId | undefined): boolean {
-    const { context, handles, handle, request } = this.#options;
+    const { context, handles, handle, request, requester, unfinished } = this.#options;
+    if (this.#canStop && (requester.hasBacklog?.() || (id !== undefined && unfinished.isFull))) {
+      this.#abandon(id);
+      return this.#stopEarly();
+    }
     const { engine, batches, clock, scripts } = context;
     const { permission } = scripts;
     scripts.permission = scriptPermission(request.keys);
@@ -205,7 +219,7 @@ export class RequestExecution implements Parked, Holder {
     // The reply of a command in JavaScript comes later, so the record ends before this command.
     this.#at = stop === Stop.Call ? this.#startOfLast(commands) : end;
     if (outputEnd > 0) this.#replies.add(Buffer.from(engine.output.subarray(0, outputEnd)));
-    this.#replyBytes += outputEnd;
+    this.#countReplies(outputEnd);
     const isCopied = stop !== Stop.LongValue || this.#copyLongValue();
     this.#options.context.pubsub.publishKept();
     const held = batches.hold(this);
@@ -219,6 +233,7 @@ export class RequestExecution implements Parked, Holder {
     }
     // The last reply can be the beginning of a long one, which the next engine calls continue.
     const isWhole = consumed > 0 && !continues && !this.#isInTransaction;
+    this.#canStop = isWhole || (stop === Stop.Park && !continues);
     this.#isPartial = isWhole && this.#replyBytes >= forwardingLimits.requestReplyBytes;
     if (this.#at > start && isWhole) this.#record(id, held > 0);
     else this.#abandon(id);
@@ -235,6 +250,7 @@ export class RequestExecution implements Parked, Holder {
         return true;
       case Stop.Park:
         if (reason === ParkReason.Empty) return this.#replyEmpty();
+        if (this.#keepsScarceMemory) return this.#stopEarly();
         if (this.#park(shard, reason)) return true;
         if (reason === ParkReason.Memory) context.parking.awaitRoom(this, shard);
         return false;
@@ -251,6 +267,23 @@ export class RequestExecution implements Parked, Holder {
       default:
         return unreachable(stop);
     }
+  }
+
+  #countReplies(bytes: number): void {
+    this.#replyBytes += bytes;
+    this.#options.unfinished.bytes += bytes;
+  }
+
+  get #keepsScarceMemory(): boolean {
+    const isLong = this.#replyBytes > forwardingLimits.shortReplyBytes;
+    return isLong && this.#canStop && this.#options.unfinished.isCrowded;
+  }
+
+  /** The node of the client sends the remaining commands again. */
+  #stopEarly(): true {
+    if (this.#at === 0 || this.#isInTransaction) this.#failure = 'not-executed';
+    else this.#isPartial = this.#isCutOff = true;
+    return true;
   }
 
   /** If the replies are long already, the engine only finishes the current one. Then they can be sent. */
@@ -354,7 +387,7 @@ export class RequestExecution implements Parked, Holder {
     const fits = length <= Math.max(forwardingLimits.collectedReplyBytesMax, valueBytesMax);
     if (fits) this.#replies.addLongValue(engine.view(address + offset, length));
     engine.unpin(address);
-    this.#replyBytes += length;
+    this.#countReplies(length);
     return fits;
   }
 
@@ -422,6 +455,7 @@ export class RequestExecution implements Parked, Holder {
 
   #finishIfCommitted(): void {
     if (this.#batches > 0) return;
+    this.#countReplies(-this.#replyBytes);
     const { handles, handle, requester, request } = this.#options;
     if (this.#failure !== undefined) {
       handles.drop(handle);

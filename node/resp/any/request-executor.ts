@@ -18,6 +18,7 @@ import type { PubSub } from '../pubsub/pubsub.ts';
 import type { ConnectionContext } from '../resp-context.ts';
 import { EngineHandles } from './engine-handles.ts';
 import { RequestExecution } from './request-execution.ts';
+import { UnfinishedReplies } from './unfinished-replies.ts';
 
 export interface ExecutorContext {
   readonly engine: Engine;
@@ -39,6 +40,8 @@ export interface ExecutorContext {
 export interface Requester {
   /** Nobody waits any more. Commands that have not run are dropped. */
   readonly isGone: boolean;
+  /** Whether earlier answers are still unsent, so that no further command should begin. */
+  hasBacklog?(): boolean;
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void;
   /** The commands have thrown an error, which can end the process directly after this call. */
   onFault?(): void;
@@ -47,6 +50,7 @@ export interface Requester {
 export class RequestExecutor {
   readonly #context: ExecutorContext;
   readonly #handles: EngineHandles;
+  readonly #unfinished = new UnfinishedReplies();
 
   constructor(context: ExecutorContext) {
     this.#context = context;
@@ -62,6 +66,7 @@ export class RequestExecutor {
     new RequestExecution({
       context: this.#context,
       handles: this.#handles,
+      unfinished: this.#unfinished,
       handle,
       request,
       requester,

@@ -25,7 +25,9 @@ export class RequestReplies {
 
   /** Copies the value, so that the caller can unpin it. */
   addLongValue(value: Uint8Array): void {
-    this.#replies.push(Buffer.from(value), lineEnd);
+    // The copy includes a single piece before it, so `joinReplies` need not copy the reply to a GET again.
+    const head = this.#replies.length === 1 ? this.#replies.splice(this.#unrecordedReply) : [];
+    this.#replies.push(Buffer.concat([...head, value, lineEnd]));
   }
 
   /** Adds the replies that an earlier attempt has recorded. Returns the end of their commands. */

@@ -25,6 +25,7 @@ import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
 import { mustAwaitBacklog } from './peer-backlog.ts';
 import { ReceiverCounts } from './receiver-counts.ts';
+import { ReplyRoom } from './reply-room.ts';
 import { lostTwice, mayCrash, outOfMemory } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
@@ -110,6 +111,7 @@ export class RequestRouter implements Forwarding {
   readonly #options: RouterOptions;
   readonly #sessions: Sessions;
   readonly #kept: KeptReplies;
+  readonly #room: ReplyRoom;
   /** Requests that other nodes execute, by their numbers. */
   readonly #sent = new Map<RequestConnection, Map<number, RoutedRequest>>();
   /** Unfinished reads of other nodes, by their numbers, and whether they are cancelled. */
@@ -118,7 +120,6 @@ export class RequestRouter implements Forwarding {
   readonly #waiting: RoutedRequest[] = [];
   #timer: NodeJS.Timeout | undefined;
   #number = 0;
-  #heldBytes = 0;
   #isDraining = false;
   /** The numbers of other nodes, by name. */
   readonly #nodeNumbers = new Map<string, number>();
@@ -128,6 +129,7 @@ export class RequestRouter implements Forwarding {
     const { services, random } = options;
     this.services = services;
     this.#kept = new KeptReplies(services.engine);
+    this.#room = new ReplyRoom(options.replyBytesMax);
     this.#sessions = new Sessions({ nowMs: services.clock.nowMs, random });
   }
 
@@ -235,11 +237,12 @@ export class RequestRouter implements Forwarding {
     this.#timer = undefined;
     const waiting = this.#waiting.splice(0, forwardingLimits.forwardRetriesMax);
     if (this.#waiting.length > 0) this.#startTimer();
+    const nowMs = this.services.clock.monotonicMs();
     for (const routed of waiting) {
       // Nobody expects the effect of this command any more, and later ones can have replaced it.
       if (routed.isGone) this.#end(routed, nothing);
       else if (this.#isOutdated(routed)) this.#giveUp(routed);
-      else if (routed.replyBytes > 0 && !this.#hasRoom(routed.replyBytes, routed.request)) {
+      else if (routed.replyBytes > 0 && !this.#room.beginAttempt(routed, nowMs)) {
         this.#retry(routed);
       } else if (routed.kept === undefined) this.#route(routed);
       else this.#end(routed, Buffer.from(routed.kept));
@@ -287,8 +290,11 @@ export class RequestRouter implements Forwarding {
     const bytesMax = Math.max(collectedReplyBytesMax, this.#options.replyBytesMax);
     if (replies.length <= shortReplyBytes) this.#end(routed, replies);
     else if (collectedBytes > bytesMax) this.#fail(routed, repliesTooLong);
-    else if (this.#hasRoom(replies.length, routed.request)) this.#end(routed, replies);
-    else {
+    else if (this.#room.hasRoom(replies.length, routed.request)) {
+      if (routed.replyBytes > 0) this.#room.advancedMs = this.services.clock.monotonicMs();
+      this.#end(routed, replies);
+    } else {
+      this.#room.endAttempt(routed);
       if (writes) routed.kept = this.#kept.keepReplies(replies);
       // Without a copy, the leader must repeat the replies later. It may have forgotten them, but not the writes.
       routed.mayBeExecuted ||= writes;
@@ -297,38 +303,27 @@ export class RequestRouter implements Forwarding {
     }
   }
 
-  /**
-   * Returns false if too many replies wait for their clients. A single one always fits. Of the clients
-   * that have begun to collect replies, one can always continue. Otherwise they would wait for each other.
-   */
-  #hasRoom(bytes: number, { heldBytes = 0, collectedBytes = 0 }: ClientRequest): boolean {
-    const { replyBytesMax } = this.#options;
-    const others = this.#heldBytes - heldBytes - collectedBytes;
-    if (collectedBytes > 0) return others <= replyBytesMax;
-    return others === 0 || bytes <= heldBytes || others + bytes <= replyBytesMax;
-  }
-
   /** Whether a request waits for the room that the replies of other clients have. */
   get lacksReplyRoom(): boolean {
     return this.#waiting.some(
-      ({ replyBytes, request }) => replyBytes > 0 && !this.#hasRoom(replyBytes, request),
+      ({ replyBytes, request }) => replyBytes > 0 && !this.#room.hasRoom(replyBytes, request),
     );
   }
 
   /** Whether half of the room for replies is in use. */
   get isCrowded(): boolean {
-    return this.#heldBytes > this.#options.replyBytesMax / 2;
+    return this.#room.heldBytes > this.#options.replyBytesMax / 2;
   }
 
   /** These replies wait for their client. */
   hold(bytes: number): void {
-    this.#heldBytes += bytes;
+    this.#room.heldBytes += bytes;
   }
 
   /** The client has received these replies. */
   release(bytes: number): void {
-    this.#heldBytes -= bytes;
-    this.#options.statistics.set('forwardedReplyBytes', this.#heldBytes);
+    this.#room.heldBytes -= bytes;
+    this.#options.statistics.set('forwardedReplyBytes', this.#room.heldBytes);
   }
 
   /**
@@ -341,17 +336,23 @@ export class RequestRouter implements Forwarding {
 
   /** Sends the request again later, unless its client has gone or has waited for too long. */
   #retry(routed: RoutedRequest): void {
-    const { clock, settings } = this.services;
-    const { patiencePromises } = serverLimits;
-    const { forwardPatiencePromises, forwardPatienceMsMin, keptRepliesMs } = forwardingLimits;
-    const promiseMs = settings().promiseMilliseconds;
-    const leastMs = routed.kept === undefined ? forwardPatienceMsMin : keptRepliesMs;
-    const patienceMs = this.#isDraining
-      ? promiseMs * patiencePromises
-      : Math.max(leastMs, promiseMs * forwardPatiencePromises);
+    this.#room.endAttempt(routed);
     if (routed.isGone) this.#end(routed, nothing);
-    else if (clock.monotonicMs() - routed.sinceMs < patienceMs) this.#wait(routed);
+    else if (this.services.clock.monotonicMs() < this.#deadlineOf(routed)) this.#wait(routed);
     else this.#giveUp(routed);
+  }
+
+  /** Returns monotonic milliseconds. */
+  #deadlineOf({ sinceMs, replyBytes, kept }: RoutedRequest): number {
+    const { forwardPatiencePromises, forwardPatienceMsMin, waitingRepliesMs } = forwardingLimits;
+    const promiseMs = this.services.settings().promiseMilliseconds;
+    if (this.#isDraining) return sinceMs + promiseMs * serverLimits.patiencePromises;
+    const patienceMs = Math.max(forwardPatienceMsMin, promiseMs * forwardPatiencePromises);
+    if (replyBytes === 0) return sinceMs + patienceMs;
+    const latestMs = sinceMs + Math.max(patienceMs, waitingRepliesMs);
+    if (kept !== undefined) return latestMs;
+    // While other replies get room, the clients read, and the queue is only long.
+    return Math.min(latestMs, Math.max(sinceMs, this.#room.advancedMs) + patienceMs);
   }
 
   #giveUp(routed: RoutedRequest): void {
@@ -379,12 +380,13 @@ export class RequestRouter implements Forwarding {
 
   #end(routed: RoutedRequest, replies: Uint8Array, isFinal = false): void {
     const { session, request, kept } = routed;
+    this.#room.endAttempt(routed);
     if (kept !== undefined) this.#kept.freeReplies(kept);
     if (session !== undefined) {
       session.isKnownToNodes = true;
       session.releaseNumber(routed.number);
     }
-    this.#heldBytes += replies.length;
+    this.#room.heldBytes += replies.length;
     request.onReplies(replies, isFinal);
   }
 
@@ -420,6 +422,7 @@ export class RequestRouter implements Forwarding {
       get isGone() {
         return from.closed || reads.get(number) === true;
       },
+      hasBacklog: () => mustAwaitBacklog(from, request.commands),
       onAnswer: (outcome, replies) => {
         isAnswered = true;
         reads.delete(number);

@@ -65,16 +65,24 @@ export class WatchedKeys {
         ) {
           router.release(all.length);
           this.read(keys, options, 'VERSION');
-        } else onReply(this.#add(keys, all) ?? Buffer.from('+OK\r\n'), all.length);
+          return;
+        }
+        const added = this.#add(keys, all);
+        if (typeof added !== 'number') onReply(added, all.length);
+        else if (added === keys.length) onReply(Buffer.from('+OK\r\n'), all.length);
+        else {
+          router.release(all.length);
+          this.read(keys.slice(added), options, subcommand);
+        }
       },
     });
   }
 
-  /** Adds keys with the replies to `OBJECT`. Returns the error if there is one. */
-  #add(keys: readonly Buffer[], replies: Uint8Array): Uint8Array | undefined {
+  /** Adds keys with the replies to `OBJECT`, of which the last ones can be missing. Returns their number, or an error. */
+  #add(keys: readonly Buffer[], replies: Uint8Array): number | Uint8Array {
     let at = 0;
-    for (const key of keys) {
-      if (at >= replies.length) return Buffer.from(messages.CLUSTER_DOWN);
+    for (const [index, key] of keys.entries()) {
+      if (at >= replies.length) return index > 0 ? index : Buffer.from(messages.CLUSTER_DOWN);
       const end = replyEnd(replies, at);
       const reply = Buffer.from(replies.subarray(at, end));
       if (reply[0] === 0x2d) return reply;
@@ -82,7 +90,7 @@ export class WatchedKeys {
       this.addVersion(key, reply[0] === 0x3a ? reply.toString('latin1', 1, reply.length - 2) : '0');
       at = end;
     }
-    return undefined;
+    return keys.length;
   }
 
   /** Adds a key with a version that the client has read before. */

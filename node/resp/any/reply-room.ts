@@ -1,0 +1,58 @@
+/**
+ * Bounds the replies that the router has accepted, and that clients have not received yet.
+ *
+ * The length of a reply is only known when it arrives. If it has no room, the router requests it again later.
+ * It requests only as many as will fit. Otherwise all waiting reads would run again for each one that succeeds.
+ */
+import { forwardingLimits } from './limits.ts';
+import type { ClientRequest } from './request-router.ts';
+import type { RoutedRequest } from './routed-request.ts';
+
+export class ReplyRoom {
+  heldBytes = 0;
+  /** When replies that had to wait last got room, monotonic milliseconds. */
+  advancedMs = Number.NEGATIVE_INFINITY;
+  readonly #bytesMax: number;
+  /** Requests whose replies are on their way again, with the time of the attempt, oldest first. */
+  readonly #expected = new Map<RoutedRequest, number>();
+  #expectedBytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Whether replies that have arrived fit. Expected ones don't count, because their leader may not answer. */
+  hasRoom(bytes: number, request: ClientRequest): boolean {
+    return this.#fits(bytes, request, this.heldBytes);
+  }
+
+  /** Returns whether the replies should be requested again now. Then they count until `endAttempt`. */
+  beginAttempt(routed: RoutedRequest, nowMs: number): boolean {
+    for (const [late, sinceMs] of this.#expected) {
+      if (nowMs - sinceMs < forwardingLimits.expectedRepliesMs) break;
+      this.endAttempt(late);
+    }
+    const { replyBytes, request } = routed;
+    if (!this.#fits(replyBytes, request, this.heldBytes + this.#expectedBytes)) return false;
+    this.#expected.set(routed, nowMs);
+    this.#expectedBytes += replyBytes;
+    return true;
+  }
+
+  /** Call this before `replyBytes` of the request changes. */
+  endAttempt(routed: RoutedRequest): void {
+    const { replyBytes } = routed;
+    if (replyBytes > 0 && this.#expected.delete(routed)) this.#expectedBytes -= replyBytes;
+  }
+
+  /**
+   * A single reply always fits. Of the clients that have begun to collect replies, one can always continue.
+   * Otherwise they would wait for each other.
+   */
+  #fits(bytes: number, request: ClientRequest, usedBytes: number): boolean {
+    const { heldBytes = 0, collectedBytes = 0 } = request;
+    const others = usedBytes - heldBytes - collectedBytes;
+    if (collectedBytes > 0) return others <= this.#bytesMax;
+    return others === 0 || bytes <= heldBytes || others + bytes <= this.#bytesMax;
+  }
+}
