@@ -82,6 +82,8 @@ export interface PeerLink {
   readonly openedMs: number;
   /** Bytes that the kernel has not accepted yet. */
   readonly unsentBytes: number;
+  /** For how long nothing has arrived. */
+  readonly silentMs: number;
 }
 
 export class PeerNetwork implements Disposable {
@@ -159,8 +161,8 @@ export class PeerNetwork implements Disposable {
   /** The connections to other nodes, for CLUSTER LINKS. */
   get links(): PeerLink[] {
     const open = [...this.#heartbeats.keys()].filter(({ closed }) => !closed);
-    return open.map(({ peer, isDialer, openedMs, unsentBytes }) => ({
-      ...{ node: nodeOf(peer), isDialer, openedMs, unsentBytes },
+    return open.map(({ peer, isDialer, openedMs, unsentBytes, silentMs }) => ({
+      ...{ node: nodeOf(peer), isDialer, openedMs, unsentBytes, silentMs },
     }));
   }
 

@@ -17,6 +17,7 @@ import type { Turn } from '../runtime/turn.ts';
 import type { ScriptRunner } from '../scripts/script-runner.ts';
 import type { SocketKind } from '../sockets/open-socket.ts';
 import type { ForwardingRoom } from './any/forwarding-room.ts';
+import type { RoomReserve } from './any/room-reserve.ts';
 import type { ClientPause } from './client-pause.ts';
 import type { Caller } from './commands/command.ts';
 import type { CalledCommand } from './dispatch.ts';
@@ -72,6 +73,7 @@ export interface ConnectionContext {
   readonly sockets: SocketKind;
   readonly allowance: InputAllowance;
   readonly forwardingRoom: ForwardingRoom;
+  readonly roomReserve: RoomReserve;
   /** Length of the longest accepted command, in bytes. */
   readonly commandBytesMax: number;
   readonly unsent: UnsentReplies;

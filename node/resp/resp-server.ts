@@ -9,6 +9,7 @@ import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import { ForwardingRoom } from './any/forwarding-room.ts';
 import { forwardingLimits } from './any/limits.ts';
 import type { RequestRouter } from './any/request-router.ts';
+import { RoomReserve } from './any/room-reserve.ts';
 import { ScriptSharing } from './any/script-sharing.ts';
 import { BrokenWaiters } from './broken-waiters.ts';
 import { ClientPause } from './client-pause.ts';
@@ -121,6 +122,7 @@ export class RespServer {
       sockets: options.sockets ?? 'fastest',
       allowance,
       forwardingRoom: new ForwardingRoom({ allowance, clock, time }),
+      roomReserve: new RoomReserve({ allowance, clock, time }),
       commandBytesMax: engine.arena.options.valueBytesMax + serverLimits.commandOverheadBytes,
       unsent: this.#unsent,
       roomless: this.#senders.roomless,
@@ -427,7 +429,9 @@ export class RespServer {
     this.#brokenWaiters.closeBroken();
     this.#places.closeSurplus();
     this.#senders.check();
-    this.#context.forwardingRoom.scheduleWaiters();
+    const { forwardingRoom, roomReserve } = this.#context;
+    forwardingRoom.scheduleWaiters();
+    if (this.#router !== undefined) roomReserve.reviewWaiters(forwardingRoom, this.#router);
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();

@@ -115,6 +115,10 @@ export class PeerConnection {
     return this.#lastReceivedMs;
   }
 
+  get silentMs(): number {
+    return this.#options.nowMs() - this.#lastReceivedMs;
+  }
+
   get closed(): boolean {
     return this.#closed;
   }

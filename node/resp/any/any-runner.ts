@@ -56,7 +56,7 @@ export class AnyRunner extends CommandRunner implements Replier {
     this.#options = options;
     this.#router = router;
     this.#transactions = new TransactionCommands(options, router, this);
-    this.#claim = new RoomClaim(options.context.forwardingRoom, this, options.owner);
+    this.#claim = new RoomClaim(this, options);
   }
 
   override get waitsForRoom(): boolean {
@@ -137,7 +137,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       this.#transactions.run(row, reader, bytes.subarray(start, end));
       return { end, replied: this.blocked === undefined ? 1 : 0 };
     }
-    if (this.#claim.hasRoom) return this.#beginCommands(bytes, start, atOnce);
+    if (this.#claim.chooseMainRoom()) return this.#beginCommands(bytes, start, atOnce);
     const { client, context } = this.#options;
     const need = findRoomNeed(reader, {
       database: client.database,
@@ -145,6 +145,9 @@ export class AnyRunner extends CommandRunner implements Replier {
     });
     if (need === 'none' || (need === 'short' && context.forwardingRoom.admitsShortCommands)) {
       return this.#beginCommands(bytes.subarray(0, end), start, atOnce);
+    }
+    if (this.#claim.chooseReserve(reader, this.#router)) {
+      return this.#beginCommands(bytes, start, atOnce);
     }
     if (this.#claim.awaitRoom(atOnce)) return { end: start, replied: 0 };
     context.statistics.add('overloads', 1);
@@ -159,7 +162,14 @@ export class AnyRunner extends CommandRunner implements Replier {
       return this.#beginSteps(bytes.subarray(start, end)) ? { end, replied: 0 } : undefined;
     }
     const chunk = ClientChunk.take();
-    const chunkEnd = readChunk(this.#options, this.#router, chunk, bytes, start);
+    const chunkEnd = readChunk(
+      this.#options,
+      this.#router,
+      chunk,
+      bytes,
+      start,
+      this.#claim.outage,
+    );
     if (chunk.count > 0) return { end: chunkEnd, replied: this.#runChunk(chunk) };
     chunk.release();
     if (publishes(reader)) return this.#publish(bytes, start, atOnce);
@@ -327,7 +337,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       onReplies: (delivery) => this.#deliver(delivery, running),
     });
     running.isHere = false;
-    if (!running.isDone) this.#claim.takeRoom(chunk.memoryBytes);
+    if (!running.isDone) this.#claim.takeRoom(chunk.memoryBytes, chunk);
     return this.blocked === 'waiting' ? 0 : running.count;
   }
 
@@ -409,7 +419,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       return;
     }
     this.blocked = 'waiting';
-    this.#claim.takeRoom(rest.memoryBytes);
+    this.#claim.takeRoom(rest.memoryBytes, rest);
     rest.continue();
   }
 }

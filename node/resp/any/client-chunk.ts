@@ -80,6 +80,7 @@ export class ClientChunk {
   readonly #parts: Part[] = [];
   #partCount = 0;
   #splits: Split[] = [];
+  #requests: readonly PartsRequest[] | undefined;
   #unanswered = 0;
   /** Length of the replies that were not passed on. */
   #heldBytes = 0;
@@ -157,9 +158,15 @@ export class ClientChunk {
 
   #send(requests: readonly PartsRequest[]): void {
     const { router } = this.#options as ChunkOptions;
+    this.#requests = requests;
     this.#unanswered = requests.length;
     for (const request of requests) request.copyCommands();
     for (const request of requests) router.send(request);
+  }
+
+  /** One slot of each request that has no answer yet. */
+  get awaitedSlots(): number[] {
+    return (this.#requests ?? []).filter((one) => !one.isAnswered).map((one) => one.firstSlot);
   }
 
   get protocol(): 2 | 3 {
@@ -203,6 +210,7 @@ export class ClientChunk {
   /** Passes the replies on, up to the first command without one. */
   #deliver(): void {
     const { onReplies } = this.#options as ChunkOptions;
+    this.#requests = undefined;
     const first = this.#delivered;
     const end = this.#endOfReplies();
     for (const { first: at, command } of this.#splits) {
@@ -351,6 +359,7 @@ class PartsRequest implements ClientRequest {
   firstSlot: number;
   lastSlot: number;
   commands: Uint8Array = nothing;
+  isAnswered = false;
   readonly #chunk: ClientChunk;
 
   constructor(chunk: ClientChunk, first: Part, { writes, target }: Destination) {
@@ -432,6 +441,7 @@ class PartsRequest implements ClientRequest {
       }
       at = end;
     }
+    this.isAnswered = true;
     this.#chunk.countAnswer(replies.length);
   }
 }

@@ -17,8 +17,8 @@ async function until(isTrue: () => boolean): Promise<void> {
 }
 
 /** The second node leads the key `a`, and answers nothing until `resume`. The first one leads `b`. */
-async function serveStalled() {
-  const served = await serveAny(2, { shards: 2, bounds });
+async function serveStalled(shards = 2) {
+  const served = await serveAny(2, { shards, bounds });
   const { statistics, services } = served.nodes[0] as Served;
   const router = served.routers[1] as RequestRouter;
   const onRequest = router.onRequest.bind(router);
@@ -30,6 +30,7 @@ async function serveStalled() {
   };
   const clients: RawClient[] = [];
   return {
+    served,
     requests,
     statistics,
     /** Sends a command on a new connection, and waits until the node has read it. */
@@ -48,6 +49,11 @@ async function serveStalled() {
       await time.nextTurn();
       const { monotonicMs } = clock;
       clock.monotonicMs = () => monotonicMs() + ms;
+    },
+    /** Otherwise a slow machine could open the reserve before `passTime`. */
+    stopClock(): void {
+      const nowMs = services.clock.monotonicMs();
+      services.clock.monotonicMs = () => nowMs;
     },
     resume(): void {
       router.onRequest = onRequest;
@@ -100,11 +106,76 @@ describe('commands that wait for another node', () => {
   }
 });
 
+describe('commands for healthy shards, while an outage fills the room', () => {
+  const long = 'x'.repeat(100_000);
+  const medium = 'x'.repeat(4000);
+
+  for (const [name, count, words, reply] of [
+    ['long writes', 3, ['SET', 'a', long], '+OK'],
+    ['many shorter writes', 60, ['SET', 'a', medium], '+OK'],
+    ['commands for all shards', 3, ['EXISTS', 'b2', ...keys], ':0'],
+  ] as const) {
+    it(`pass ${name}, which get no more room`, async () => {
+      await using node = await serveStalled();
+      const stuck = [];
+      for (let index = 0; index < count; index++) stuck.push(await node.sendCommand(...words));
+      const client = await node.sendCommand('SET', 'b', medium);
+      await node.passTime(1000);
+      const begun = node.requests.length;
+      expect(await client.line()).to.equal('+OK');
+      await client.expect(['SET', 'b', long], '+OK\r\n');
+      await client.expect(['EVAL', 'return 7', '1', 'b'], ':7\r\n');
+      await client.expect(['EXISTS', 'b', 'b'], ':2\r\n');
+      expect(node.requests.length).to.equal(begun);
+      node.resume();
+      for (const one of stuck) expect(await one.line()).to.equal(reply);
+      expect(node.statistics.sum('heldLocalBytes')).to.be.at.most(2048);
+    });
+  }
+
+  it('begin at once if the leader has no connection, but without the rest of their pipeline', async () => {
+    await using node = await serveStalled();
+    node.stopClock();
+    node.served.disconnect(1);
+    await node.sendCommand('SET', 'a', long);
+    const client = await node.sendCommand('PUBLISH', 'c', medium);
+    expect(await client.line()).to.equal(':0');
+    client.send(Buffer.concat(['b', 'a'].map((key) => encodeCommand(['SET', key, medium]))));
+    expect(await client.line()).to.equal('+OK');
+  });
+
+  it('do not share the reserve with the other shards of a silent node', async () => {
+    await using node = await serveStalled(4);
+    Object.defineProperty(node.served.routers[0], 'links', {
+      value: [{ node: '1', silentMs: 1000 }],
+    });
+    for (const key of ['a', 'c']) await node.sendCommand('SET', key, long);
+    await node.sendCommand('PUBLISH', long, 'x');
+    const client = await node.sendCommand('SET', 'b', medium);
+    await node.passTime(1000);
+    expect(await client.line()).to.equal('+OK');
+    expect(node.requests.length).to.equal(1);
+  });
+
+  it('begin only while the reserve has room', async () => {
+    await using node = await serveStalled(4);
+    node.stopClock();
+    node.served.lead(3, undefined);
+    await node.sendCommand('SET', 'a', long);
+    const clients = [];
+    for (let index = 0; index < 3; index++) clients.push(await node.sendCommand('SET', 'c', long));
+    await node.passTime(0);
+    expect(node.requests.length).to.equal(1);
+    node.resume();
+    for (const client of clients) expect(await client.line()).to.equal('+OK');
+  });
+});
+
 describe('a write that waits for room', () => {
-  async function sendBehindFullRoom(node: Awaited<ReturnType<typeof serveStalled>>) {
+  async function sendBehindFullRoom(node: Awaited<ReturnType<typeof serveStalled>>, key = 'a') {
     await node.sendCommand('EXISTS', ...keys);
     await until(() => node.requests.length > 0);
-    return node.sendCommand('SET', 'b', 'old'.repeat(300));
+    return node.sendCommand('SET', key, 'old'.repeat(300));
   }
 
   it('is refused in time, also if nothing else happens', async () => {
@@ -112,7 +183,8 @@ describe('a write that waits for room', () => {
     const client = await sendBehindFullRoom(node);
     await node.passTime(forwardingLimits.forwardingRoomPatienceMs);
     expect(await client.line()).to.match(/^-BUSY/);
-    client.command('STRLEN', 'b');
+    node.resume();
+    client.command('STRLEN', 'a');
     expect(await client.line()).to.equal(':0');
   });
 
@@ -121,7 +193,7 @@ describe('a write that waits for room', () => {
     const monitor = await node.sendCommand('MONITOR');
     await monitor.line();
     const client = await sendBehindFullRoom(node);
-    client.send(`SET b ${'inline'.repeat(100)}\r\nECHO end\r\n`);
+    client.send(`SET a ${'inline'.repeat(100)}\r\nECHO end\r\n`);
     await node.passTime(forwardingLimits.forwardingRoomPatienceMs);
     for (const name of ['EXISTS', 'PING', 'ECHO']) {
       expect((await monitor.line()).split('"')[1]).to.equal(name);
@@ -131,7 +203,8 @@ describe('a write that waits for room', () => {
 
   it('does not overwrite a newer one after its client has given up', async () => {
     await using node = await serveStalled();
-    const client = await sendBehindFullRoom(node);
+    node.stopClock();
+    const client = await sendBehindFullRoom(node, 'b');
     client.socket.end();
     expect(await (await node.sendCommand('SET', 'b', 'new')).line()).to.equal('+OK');
     await node.passTime(1000);

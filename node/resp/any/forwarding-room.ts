@@ -4,6 +4,7 @@
  *
  * The last command can exceed the room, so each one fits. A command never needs more room after it has begun.
  * Commands that can wait for ever have other bounds (waiting-memory.ts, long-searches.ts).
+ * During an outage, commands for healthy shards have a second room (room-reserve.ts).
  *
  * While a client doesn't read, its commands count as unsent replies instead (unsent-replies.ts). They return without waiting,
  * because others can need the memory of their replies. No new command begins until that excess has gone.
@@ -12,19 +13,24 @@ import type { ClientTime } from '../../runtime/client-time.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import { forwardingLimits } from './limits.ts';
+import type { Obstacle } from './outage.ts';
 
 export interface ForwardingRoomOptions {
   readonly allowance: InputAllowance;
   readonly clock: Clock;
   readonly time: ClientTime;
+  readonly isReserve?: boolean;
 }
 
 export interface RoomWaiter {
+  /** The reason why its command did not get the reserve. */
+  readonly obstacle: Obstacle | undefined;
   /** Called when there is room, or when the waiter has waited for too long. */
-  endWaitForRoom(waitedMs: number): void;
+  endWaitForRoom(room: ForwardingRoom): void;
 }
 
-const { forwardingHeapShare, abandonedRoomShare, forwardingRoomPatienceMs } = forwardingLimits;
+const { forwardingHeapShare, reserveHeapShare, abandonedRoomShare, forwardingRoomPatienceMs } =
+  forwardingLimits;
 
 export class ForwardingRoom {
   readonly #options: ForwardingRoomOptions;
@@ -38,7 +44,8 @@ export class ForwardingRoom {
 
   constructor(options: ForwardingRoomOptions) {
     this.#options = options;
-    this.#bytesMax = Math.floor(options.allowance.heapBytesMax * forwardingHeapShare);
+    const share = options.isReserve ? reserveHeapShare : forwardingHeapShare;
+    this.#bytesMax = Math.floor(options.allowance.heapBytesMax * share);
   }
 
   get isFull(): boolean {
@@ -47,6 +54,10 @@ export class ForwardingRoom {
 
   get hasWaiters(): boolean {
     return this.#waiters.size > 0;
+  }
+
+  get waiters(): Iterable<RoomWaiter> {
+    return this.#waiters.keys();
   }
 
   /** Whether short commands can begin without room. Otherwise clients could leave any number of them behind. */
@@ -87,6 +98,8 @@ export class ForwardingRoom {
   }
 
   #reportUse(): void {
+    // The waiters of the reserve also wait for the main room.
+    if (this.#options.isReserve) return;
     this.#options.allowance.isForwarding = this.#bytes > 0 || this.hasWaiters;
   }
 
@@ -104,7 +117,7 @@ export class ForwardingRoom {
       const waitedMs = clock.monotonicMs() - sinceMs;
       if (this.isFull && waitedMs < forwardingRoomPatienceMs) return;
       this.removeWaiter(waiter);
-      waiter.endWaitForRoom(waitedMs);
+      waiter.endWaitForRoom(this);
       if (time.isOver) break;
     }
     this.scheduleWaiters();

@@ -40,6 +40,12 @@ export const forwardingLimits = {
   forwardingHeapShare: 3 / 8,
   /** The part of that room for short commands of closed connections. Beyond it, short commands wait like long ones. */
   abandonedRoomShare: 1 / 4,
+  /** A further part of the heap for input, for healthy shards during an outage. Larger: incomplete commands have no room. */
+  reserveHeapShare: 1 / 16,
+  /** A shard counts as unavailable once a command has waited for so many promises. More: healthy shards wait longer for the reserve. */
+  stuckCommandPromises: 0.3,
+  /** The same for all shards of a silent node. It must be between the interval of heartbeats and `stuckCommandPromises`. */
+  silentNodePromises: 0.25,
   /** After this time, commands that still find no room are refused. Shorter: they don't outlast a failover. */
   forwardingRoomPatienceMs: 15_000,
   /**

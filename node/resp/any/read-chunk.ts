@@ -10,6 +10,7 @@ import { CommandReader } from './command-reader.ts';
 import { takesSteps } from './copy-databases.ts';
 import { readSha, rememberScript, withSource } from './forwarded-scripts.ts';
 import { forwardingLimits } from './limits.ts';
+import type { Outage } from './outage.ts';
 import { publishes } from './publish-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
 import { canSplit, splitCommand } from './split-command.ts';
@@ -18,7 +19,7 @@ const reader = new CommandReader();
 
 /**
  * Adds commands to the chunk until one has no key. Returns the position in `bytes` after the last
- * added command.
+ * added command. With `outage`, the chunk also ends before a command that would wait for it.
  */
 export function readChunk(
   { client, context }: RunnerOptions,
@@ -26,6 +27,7 @@ export function readChunk(
   chunk: ClientChunk,
   bytes: Uint8Array,
   start: number,
+  outage?: Outage,
 ): number {
   const { engine, commandBytesMax } = context;
   const { database } = client;
@@ -40,6 +42,7 @@ export function readChunk(
     if (publishes(reader)) break;
     // WATCH has keys, but concerns the connection.
     if (row.group === 'transactions' || takesSteps(row)) break;
+    if (chunk.count > 0 && outage?.findObstacle(reader, database) !== undefined) break;
     const maySplit = database === 0 && canSplit(row, reader.count);
     const length = reader.end - at + (script?.source.length ?? 0);
     const memoryBytes = chunk.memoryBytes + (maySplit ? estimateSplit(reader, length) : length);
