@@ -312,9 +312,18 @@ class BatchRun {
       const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.overdueMs;
       const isFrozen = parked?.status === 'park' && parked.reason === ParkReason.Frozen;
       await (isOverdue && isFrozen ? Promise.race([changed, batches.nextEnd(shard)]) : changed);
-      waiting = await this.runOnce(waiting);
+      waiting = await this.#retryInTime(waiting, sinceMs);
     }
     return waiting;
+  }
+
+  /** A shard wakes all its calls at once. They share the time for clients, and overdue ones also the overtime. */
+  #retryInTime(pending: readonly Pending[], sinceMs: number): Promise<Pending[]> {
+    const { time } = this.#context;
+    return new Promise((resolve) => {
+      const retry = (): void => resolve(this.runOnce(pending));
+      time.runWoken(sinceMs, () => (time.isOver ? time.runLater(retry) : retry()));
+    });
   }
 
   /** Waits until the writes are committed. Replaces the results of those that aren't. */

@@ -72,6 +72,47 @@ describe('gRPC calls that arrive at once', () => {
     expect(most).to.be.at.most(mostMs + 2 * batchSliceAppends);
   });
 
+  for (const [waitedMs, overtimeMs] of [
+    [0, 0],
+    [serverLimits.overdueMs, serverLimits.overtimeMs],
+  ] as const) {
+    it(`get ${overtimeMs} ms more in a turn after a wait of ${waitedMs} ms for their shard`, async () => {
+      const engine = new MemoryEngine({ shards: 1 });
+      engine.leadAll();
+      engine.parked.set(0, ParkReason.Frozen);
+      const change = Promise.withResolvers<void>();
+      let waiters = 0;
+      engine.waitForShard = () => {
+        if (++waiters === calls) {
+          engine.unpark(0);
+          change.resolve();
+        }
+        return change.promise;
+      };
+      // Each append takes one millisecond.
+      const workMs = (): number => 1 + engine.executed.length + (waiters < calls ? 0 : waitedMs);
+      await using harness = await startGrpcHarness(engine.asEngine(), {
+        workMs,
+        monotonicMs: workMs,
+      });
+      const { keyValue } = harness;
+      const append = op({
+        $case: 'append',
+        value: { key: bytes('a'), value: bytes('x'), ...none },
+      });
+      const request = batchOf({ operations: [append] });
+      const most = await mostInOneTurn(
+        () => engine.executed.length,
+        () =>
+          Promise.all(
+            Array.from({ length: calls }, () => callUnary(keyValue, keyValue.batch, request)),
+          ),
+      );
+      expect(engine.executed.length).to.equal(calls);
+      expect(most).to.be.within(overtimeMs, overtimeMs + mostMs);
+    });
+  }
+
   it('get a shard whose next batch is always sealed in the turn of the commit', async () => {
     const engine = new MemoryEngine({ shards: 1 });
     engine.leadAll();
