@@ -29,6 +29,7 @@ interface Drain {
 }
 
 const roundMs = 10_000;
+const dnsRounds = 4;
 const image = 'rdb.dev/r-db:next';
 const toOne = { from: 3, to: 1, bytes: 100, hosts: [0] };
 const drains: Record<string, Drain> = {
@@ -38,6 +39,7 @@ const drains: Record<string, Drain> = {
   'a pod while the leaving ones are not ready': { ...toOne, unready: ['demo-1', 'demo-2'] },
   'all hosts in a scale-in': { ...toOne, hosts: [0, 1, 2] },
   'all hosts': { from: 3, to: 3, bytes: 250, hosts: [0, 1, 2] },
+  'all hosts with room on one pod': { from: 3, to: 3, bytes: 100, hosts: [0, 1, 2] },
   'two pods with room for one': { from: 3, to: 3, bytes: 250, hosts: [0, 1] },
   'a pod in a rollout with room for one': { from: 3, to: 3, bytes: 250, hosts: [0], image },
   'a leaving pod in a rollout': { ...toOne, hosts: [1], image },
@@ -48,6 +50,48 @@ describe('evictions with one copy', () => {
     for (let seed = 0; seed < randomRuns(2); seed++) {
       it(`lose nothing in a drain of ${name}, seed ${seed}`, () => runDrain(drain, seed));
     }
+  }
+
+  const moves: Record<string, (world: World<WorldApi>) => void> = {
+    drain: (world) => world.kubernetes.cordonedHosts.add('host-1'),
+    'scale-in': (world) => world.editSpec({ nodes: 1 }),
+  };
+  for (const [name, startMove] of Object.entries(moves)) {
+    for (const hasBegun of [false, true]) {
+      it(`wait for a ready target in a ${hasBegun ? 'running' : 'new'} ${name}`, async () => {
+        await using world = await startWorld({ from: 2, bytes: 100 });
+        const { kubernetes } = world;
+        const before = listLeaders(world);
+        startMove(world);
+        kubernetes.stuck.add('demo-0');
+        for (let round = 0; hasBegun && round < 3; round++) await runRound(world);
+        kubernetes.unresolved.add('demo-0');
+        kubernetes.act();
+        kubernetes.stuck.clear();
+        for (let round = 0; round < 10; round++) await runRound(world);
+        expect(listLeaders(world)).to.deep.equal(before);
+        expect(listEvictable(world)).to.deep.equal([]);
+        if (name === 'drain') {
+          expect(world.condition('Evictable')?.message).to.contain('are ready: demo-0');
+        }
+        kubernetes.unresolved.clear();
+        for (let round = 0; round < 10; round++) await runRound(world);
+        expect(listHolders(world)).to.deep.equal(Array(6).fill('demo-0'));
+      });
+    }
+  }
+
+  for (const fault of ['not ready', 'cordoned']) {
+    it(`keep the source of a finished copy whose target is ${fault}`, async () => {
+      const rebalance = { maxConcurrentMoves: 6 };
+      await using world = await startWorld({ from: 3, bytes: 100 }, { rebalance });
+      world.kubernetes.cordonedHosts.add('host-1');
+      while (listHolders(world).includes('demo-1')) await runRound(world);
+      if (fault === 'cordoned') world.kubernetes.cordonedHosts.add('host-0');
+      else world.kubernetes.breakPod('demo-0');
+      await world.reconcile();
+      expect(listEvictable(world).map(({ metadata }) => metadata.name)).to.deep.equal([]);
+    });
   }
 
   it('move no data to a pod that only an old cache shows as kept', async () => {
@@ -103,7 +147,12 @@ async function runDrain(drain: Drain, seed: number): Promise<void> {
   await using world = await startWorld(drain);
   const { kubernetes } = world;
   const random = seededRandom(seed);
+  const createdMs = new Map<string, number>();
   world.api.objects.onChange(({ resource, before, after }) => {
+    if (resource.kind === 'Pod' && before === undefined && after !== undefined) {
+      kubernetes.unresolved.add(after.metadata.name);
+      createdMs.set(after.metadata.name, world.nowMs());
+    }
     if (resource.kind !== 'Pod' || after !== undefined) return;
     expect(listHolders(world), 'nodes with only copies').not.to.include(before?.metadata.name);
   });
@@ -119,7 +168,12 @@ async function runDrain(drain: Drain, seed: number): Promise<void> {
   for (let round = 0; ; round++) {
     expect(round, 'rounds').to.be.below(120);
     if (round === 8) kubernetes.broken.clear();
+    for (const [name, sinceMs] of createdMs) {
+      if (world.nowMs() - sinceMs >= dnsRounds * roundMs) kubernetes.unresolved.delete(name);
+    }
     await runRound(world);
+    const early = listLeaders(world).filter((name) => kubernetes.unresolved.has(name));
+    expect(early, 'leaders that are not ready').to.deep.equal([]);
     const pods = listPods(world);
     const left = hosts.filter((host) => pods.some(({ spec }) => spec?.nodeName === host));
     if (left.length === 0 && pods.length === drain.to && pods.every(isDone)) return;
@@ -170,6 +224,9 @@ function listShards(world: World<WorldApi>) {
 
 const usesLeavingPods = (world: World<WorldApi>) =>
   /demo-[12]/.test(JSON.stringify(listShards(world)));
+
+const listLeaders = (world: World<WorldApi>) =>
+  listShards(world).flatMap(({ leader }) => leader?.node ?? []);
 
 function listHolders(world: World<WorldApi>) {
   return listShards(world).flatMap(({ inSync }) => (inSync.length === 1 ? inSync[0]?.node : []));

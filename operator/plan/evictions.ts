@@ -2,7 +2,7 @@
  * Decides how many pods may be unavailable at the same time, for the PodDisruptionBudget. A pod may
  * go only if every shard keeps enough copies in sync. Its node hands over its shards before it ends.
  *
- * With one copy of each shard, a pod may go when its data has moved to other nodes. That begins when
+ * With one copy of each shard, a pod may go when its data has moved to ready pods. That begins when
  * its host is cordoned, which `kubectl drain` does first.
  *
  * No pod may go while a node is cut off from the API server, because hand-overs need it.
@@ -18,7 +18,7 @@ import { holdsCopy, holdsOnlyCopy } from './plan-replacement.ts';
 import { isReady } from './pod-health.ts';
 import { remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
-import { wantedPlacement } from './wanted-placement.ts';
+import { awaitsReadyTarget, wantedPlacement } from './wanted-placement.ts';
 
 export interface Evictions {
   /** Maximal number of unavailable pods, including those that are not ready now. */
@@ -46,10 +46,12 @@ export function planEvictions(context: Context): Evictions {
 
 /** The budget stays closed, because any pod could use an allowed eviction, also one with data. */
 function planEvictionsOfOnlyCopies(context: Context): Evictions {
-  const draining = nodesOnCordonedHosts(context).filter(({ pod }) => isReady(pod));
-  const { moving = [], exempt = [] } = Object.groupBy(
-    draining.map(({ name }) => name),
-    (name) => (holdsOnlyCopy(context.observed, name) ? 'moving' : 'exempt'),
+  const draining = nodesOnCordonedHosts(context)
+    .filter(({ pod }) => isReady(pod))
+    .map(({ name }) => name);
+  const needed = findLastServingNodes(context.observed, draining);
+  const { moving = [], exempt = [] } = Object.groupBy(draining, (name) =>
+    needed.has(name) || holdsOnlyCopy(context.observed, name) ? 'moving' : 'exempt',
   );
   const closed = { maxUnavailable: 0, blockers: [], shards: [] };
   const canMove = wantedPlacement(context).stuckEvacuation === undefined;
@@ -58,6 +60,20 @@ function planEvictionsOfOnlyCopies(context: Context): Evictions {
   if (moving.length === 1) return { ...closed, exempt: [...exempt, ...moving], givesUpData: true };
   // Only an open budget lets several such pods go one at a time, in any order.
   return planEvictionsOfCopies(context.observed, context.resolved);
+}
+
+/** A second copy doesn't count if Kubernetes can evict it, too: its pod is not ready, or is drained. */
+function findLastServingNodes(observed: Observed, draining: readonly string[]): Set<string> {
+  const copies = copiesOf(observed);
+  return new Set(
+    [...observed.shards].flatMap(([shard, { content }]) => {
+      const { inSync } = copies(shard);
+      const isSafe = content?.assignment.some(
+        (node) => inSync.has(node) && !draining.includes(node),
+      );
+      return isSafe ? [] : [...inSync];
+    }),
+  );
 }
 
 /** The nodes that have a pod, or should have one. */
@@ -122,11 +138,7 @@ export function judgeEvictable(context: Context): NewCondition {
   const { maxUnavailable, blockers, shards, moving = [], givesUpData } = planEvictions(context);
   if (moving.length > 0) {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
-    const { awaited } = wantedPlacement(context);
-    const waits = awaited
-      ? `. It has no room until ${awaited.name} is recreated on a host that is not cordoned`
-      : '';
-    return newCondition('Evictable', 'MovingData', text + waits);
+    return newCondition('Evictable', 'MovingData', text + awaitedPodsText(context));
   }
   if (shards.length === 0) {
     const risksData = givesUpData ?? (cluster.spec.replicationFactor === 1 && maxUnavailable > 0);
@@ -144,4 +156,14 @@ export function judgeEvictable(context: Context): NewCondition {
   if (leftMs <= 0) return newCondition('Evictable', 'NodesAway', text);
   requestRecheck(findings, leftMs);
   return newCondition('Evictable', 'AwaitingNodes', text);
+}
+
+function awaitedPodsText(context: Context): string {
+  const { awaited, waiting } = wantedPlacement(context);
+  if (awaited !== undefined) {
+    return `. It has no room until ${awaited.name} is recreated on a host that is not cordoned`;
+  }
+  const moves = waiting.filter((move) => awaitsReadyTarget(context.observed, move));
+  const targets = [...new Set(moves.map(({ to }) => to))].sort();
+  return targets.length === 0 ? '' : `. It waits until these pods are ready: ${namesText(targets)}`;
 }

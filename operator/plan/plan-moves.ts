@@ -14,6 +14,8 @@ export interface MoveInput {
   readonly maxConcurrentMoves: number;
   /** Carry out moves that only improve the balance. */
   readonly balance: boolean;
+  /** True for a copy that must not run now. If it has begun, it is taken back. */
+  readonly mustWait?: (move: PlannedMove) => boolean;
 }
 
 export interface MovePlan {
@@ -61,6 +63,7 @@ export function planMoves({
   catchingUp,
   maxConcurrentMoves,
   balance,
+  mustWait = () => false,
 }: MoveInput): MovePlan {
   const running: PlannedMove[] = [];
   const waiting: PlannedMove[] = [];
@@ -68,14 +71,14 @@ export function planMoves({
   const others: PlannedMove[] = [];
   for (const move of placement.moves) {
     const hasBegun = move.kind === 'Copy' && current[move.shard]?.includes(move.to) === true;
-    (hasBegun ? running : others).push(move);
+    (hasBegun && !mustWait(move) ? running : others).push(move);
   }
   let free = maxConcurrentMoves - catchingUp;
   let optionalCopiesMax = Math.max(0, free);
   for (const move of others) {
     if (!move.isNecessary && !balance) proposed.push(move);
     else if (move.kind === 'Leader') continue;
-    else if (free > 0 && move.canStart) {
+    else if (free > 0 && move.canStart && !mustWait(move)) {
       free--;
       if (move.isNecessary) optionalCopiesMax = free;
       running.push(move);

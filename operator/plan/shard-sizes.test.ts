@@ -24,7 +24,7 @@ describe('the only copies of a node that is away', () => {
     return [...shards.keys()].filter((one) => shards.get(one)?.content?.assignment.includes(node));
   }
 
-  /** Cordons the other hosts while demo-2 is away. Returns the number of shards that it gets. */
+  /** Cordons the other hosts while demo-2 is away. Returns the number of moves that wait for it. */
   async function countMoves({ ownBytes = 175, otherBytes = 175, isOperatorNew = false }) {
     await world.settle();
     const collector = new FiguresCollector({
@@ -51,7 +51,9 @@ describe('the only copies of a node that is away', () => {
       await collector.collect();
       await world.reconcile({ figures: collector.of('default/demo') });
     }
-    return (await shardsOf('demo-2')).length - before.length;
+    expect(await shardsOf('demo-2')).to.deep.equal(before);
+    if (!world.condition('Evictable')?.message.includes('are ready: demo-2')) return 0;
+    return Number(world.condition('Balanced')?.message.match(/(\d+) wait/)?.[1]);
   }
 
   it('keep their room', async () => {

@@ -1,5 +1,5 @@
 /** Asks the planner where the copies of a cluster should be, and which moves can begin now. */
-import type { PlacementProblem, PlannerNode } from '@r-db/planner/placement.ts';
+import type { PlacementProblem, PlannedMove, PlannerNode } from '@r-db/planner/placement.ts';
 import { planPlacement } from '@r-db/planner/plan-placement.ts';
 import { limits } from '../limits.ts';
 import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
@@ -82,6 +82,7 @@ function planWantedPlacement(context: Context): WantedPlacement {
     catchingUp: countCatchingUp(observed),
     maxConcurrentMoves,
     balance: mode === 'Automatic',
+    mustWait: (move) => awaitsReadyTarget(observed, move),
   });
   const { proposed } = moves;
   const rebalance = proposeRebalance(cluster, { approved, proposed, shards: input.shards });
@@ -97,6 +98,18 @@ function planWantedPlacement(context: Context): WantedPlacement {
     isDetour: detour !== undefined,
     awaited: detour?.awaited,
   };
+}
+
+/**
+ * The target of an only copy leads as soon as it is in sync. Until its pod is ready, clients can't
+ * reach it, and Kubernetes can evict it. A pod needs no shards to become ready.
+ */
+export function awaitsReadyTarget(observed: Observed, { shard, to }: PlannedMove): boolean {
+  return (
+    observed.cluster.spec.replicationFactor === 1 &&
+    copiesOf(observed)(shard).leader !== undefined &&
+    !isReady(observed.nodes.find(({ name }) => name === to)?.pod)
+  );
 }
 
 /** Returns undefined if the size of any shard is unknown, or too old. */

@@ -38,6 +38,8 @@ export class FakeKubernetes {
   ]);
   /** Names of pods that never become ready. */
   readonly broken = new Set<string>();
+  /** Names of pods that wait for DNS. They are not ready, but their nodes replicate and lead. */
+  readonly unresolved = new Set<string>();
   /**
    * Errors for pods that can't be created. The controller then waits until the StatefulSet changes.
    */
@@ -221,7 +223,7 @@ export class FakeKubernetes {
     }
     const containers = pod.spec?.['containers'] as readonly { image: string }[];
     const hasImage = !containers.some(({ image }) => this.brokenImages.has(image));
-    const ready = hasImage && !this.broken.has(name);
+    const ready = hasImage && !this.broken.has(name) && !this.unresolved.has(name);
     const running = pod.status?.['phase'] === 'Running';
     if (running && isReady(pod) === ready) return;
     const time = new Date(this.#nowMs()).toISOString();
@@ -232,8 +234,12 @@ export class FakeKubernetes {
     });
   }
 
+  #runsNode(pod: KubernetesObject): boolean {
+    return isReady(pod) || this.unresolved.has(pod.metadata.name);
+  }
+
   #node(pod: KubernetesObject): void {
-    if (!isReady(pod)) return;
+    if (!this.#runsNode(pod)) return;
     const cluster = clusterOf(pod);
     const ordinal = pod.metadata.name.slice(cluster.length + 1);
     const raw = this.#get(resourceTypes.Lease, `${cluster}-node-${ordinal}`);
@@ -386,7 +392,7 @@ export class FakeKubernetes {
 
   #aliveMember(node: string): Member | undefined {
     const pod = this.#get(resourceTypes.Pod, node);
-    if (pod === undefined || !isReady(pod)) return undefined;
+    if (pod === undefined || !this.#runsNode(pod)) return undefined;
     const cluster = clusterOf(pod);
     const raw = this.#get(resourceTypes.Lease, `${cluster}-node-${node.slice(cluster.length + 1)}`);
     const parsed = raw === undefined ? undefined : parsedNodeLease(raw).content;
