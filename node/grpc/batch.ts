@@ -322,7 +322,7 @@ class BatchRun {
     const { time } = this.#context;
     return new Promise((resolve) => {
       const retry = (): void => resolve(this.runOnce(pending));
-      time.runWoken(sinceMs, () => (time.isOver ? time.runLater(retry) : retry()));
+      time.runWoken(sinceMs, () => (time.isOver ? time.runLater(retry) : retry()), 'grpc');
     });
   }
 

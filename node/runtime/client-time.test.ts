@@ -84,6 +84,21 @@ describe('time of clients', () => {
     }
   });
 
+  it('is extended for Redis commands after gRPC calls have used their overtime', () => {
+    const { time, pass } = makeTime();
+    expect(time.isOver).to.equal(false);
+    pass(overdueMs);
+    const ran: boolean[] = [];
+    const task = (): void => {
+      ran.push(!time.isOver);
+      pass(overtimeMs);
+    };
+    for (const protocol of ['grpc', 'grpc', 'resp', 'resp'] as const) {
+      time.runWoken(1000, task, protocol);
+    }
+    expect(ran).to.deep.equal([true, false, true, false]);
+  });
+
   it('gives the next turn to waiting tasks after a long command', async () => {
     const { time, pass } = makeTime();
     const seen: string[] = [];

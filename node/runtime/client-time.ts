@@ -27,7 +27,7 @@ export class ClientTime {
   #wasOver = false;
   #bytes = 0;
   /** When the time for overdue commands ends in this turn, monotonic milliseconds; 0: none has run. */
-  #overtimeEndMs = 0;
+  readonly #overtimeEndMs = { resp: 0, grpc: 0 };
   /** A command of this length ends the current time. */
   #longMs: number = serverLimits.longCommandMs;
   /** Set if the last turn had no time for some tasks. `otherMs`: how long other work had taken before that. */
@@ -98,12 +98,13 @@ export class ClientTime {
   /**
    * Runs a command whose shard is available again, and which has waited since `sinceMs` (monotonic). An overdue one gets
    * time of its own. Otherwise a busy thread could postpone it each time, until another writer has taken the shard.
+   * Each protocol has its own overtime, because a commit wakes gRPC calls earlier in the turn than Redis commands.
    */
-  runWoken(sinceMs: number, task: () => void): void {
+  runWoken(sinceMs: number, task: () => void, protocol: 'resp' | 'grpc' = 'resp'): void {
     const nowMs = this.#clock.monotonicMs();
     const isOverdue = nowMs - sinceMs >= serverLimits.overdueMs && this.isOver;
-    if (isOverdue) this.#overtimeEndMs ||= nowMs + serverLimits.overtimeMs;
-    if (isOverdue && nowMs < this.#overtimeEndMs) this.#runInOvertime(task);
+    if (isOverdue) this.#overtimeEndMs[protocol] ||= nowMs + serverLimits.overtimeMs;
+    if (isOverdue && nowMs < this.#overtimeEndMs[protocol]) this.#runInOvertime(task);
     else task();
   }
 
@@ -148,7 +149,7 @@ export class ClientTime {
 
   #endTurn(): void {
     this.#overMs = 0;
-    this.#overtimeEndMs = 0;
+    this.#overtimeEndMs.resp = this.#overtimeEndMs.grpc = 0;
     this.#longMs = serverLimits.longCommandMs;
     this.#wasLong = false;
     this.#wasOver = false;

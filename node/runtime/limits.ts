@@ -387,7 +387,7 @@ export const serverLimits = {
   longCommandMs: 2,
   /** A command that has waited this long for its shard is overdue. Shorter: ordinary load makes turns longer. */
   overdueMs: 250,
-  /** Further time in a turn, in which overdue commands can begin. Larger: heartbeats are later. */
+  /** Further time in a turn, in which the overdue commands of one protocol can begin. Larger: heartbeats are later. */
   overtimeMs: 20,
   /** Bytes of short commands and replies between two reads of the clock: about 0.2 ms of work. */
   clockBytes: 16 * kibibyte,
