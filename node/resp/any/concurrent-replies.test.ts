@@ -113,6 +113,13 @@ describe('many long replies at the same time', function () {
     expect(from.unsentBytes).to.be.at.most(forwardUnsentBytesMax + valueBytes);
   });
 
+  it('are not made for such a node by transactions that have begun before', async () => {
+    pauseBeforeEachCall();
+    const { from, answers } = forwardUnread(`MULTI; ${'GET {a}n; '.repeat(1_500)}GET a; EXEC`);
+    await until(() => answers.length === 40);
+    expect(from.unsentBytes).to.be.within(valueBytes, forwardUnsentBytesMax + 2 * valueBytes);
+  });
+
   it('are not all collected at once', async () => {
     await client.expect(['SET', '{a}b', 'v'.repeat(valueBytes)], '+OK\r\n');
     pauseBeforeEachCall();

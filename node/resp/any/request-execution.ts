@@ -38,6 +38,7 @@ const commandsOfNode: ReadonlySet<string> = new Set([
 /** The beginning of a transaction (any-transaction.ts). */
 const transaction = /^\*\d+\r\n\$\d+\r\n(MULTI|WATCHVERSION)\r\n/;
 const transactionBytes = 32;
+const execBytes = '*1\r\n$4\r\nEXEC\r\n'.length;
 
 interface ExecutionOptions {
   readonly context: ExecutorContext;
@@ -233,7 +234,9 @@ export class RequestExecution implements Parked, Holder {
     }
     // The last reply can be the beginning of a long one, which the next engine calls continue.
     const isWhole = consumed > 0 && !continues && !this.#isInTransaction;
-    this.#canStop = isWhole || (stop === Stop.Park && !continues);
+    // A transaction that could stop after each call might never finish.
+    const isBeforeExec = consumed > 0 && end === request.commands.length - execBytes;
+    this.#canStop = isWhole || (!continues && (stop === Stop.Park || isBeforeExec));
     this.#isPartial = isWhole && this.#replyBytes >= forwardingLimits.requestReplyBytes;
     if (this.#at > start && isWhole) this.#record(id, held > 0);
     else this.#abandon(id);
@@ -289,9 +292,11 @@ export class RequestExecution implements Parked, Holder {
   /** If the replies are long already, the engine only finishes the current one. Then they can be sent. */
   #commandsToRun(): Uint8Array {
     const { commands } = this.#options.request;
-    if (this.#replyBytes < forwardingLimits.requestReplyBytes || this.#isInTransaction) {
-      return commands;
+    if (this.#at > 0 && this.#isInTransaction) {
+      // EXEC gets its own call, because the memory for its reply can have become scarce since MULTI.
+      return this.#at < commands.length - execBytes ? commands.subarray(0, -execBytes) : commands;
     }
+    if (this.#replyBytes < forwardingLimits.requestReplyBytes) return commands;
     return commands.subarray(0, frameEnd(commands, this.#at, commands.length));
   }
 
