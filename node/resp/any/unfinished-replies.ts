@@ -9,9 +9,11 @@ const { unfinishedReplyBytes, collectedReplyBytesMax } = forwardingLimits;
 export class UnfinishedReplies {
   /** The replies of all unfinished requests. */
   bytes = 0;
-  /** Requests that only wait for the next turn, with the length of their replies, oldest first. */
+  /** Requests that only wait for the next turn, with the length of their replies. */
   readonly #paused = new Map<object, number>();
   #pausedBytes = 0;
+  /** These requests and those that yield to them, oldest first. So newer ones can't always take the memory first. */
+  readonly #queue = new Set<object>();
 
   /** Whether a request should send its first replies instead of waiting for its shard. */
   get isCrowded(): boolean {
@@ -29,10 +31,11 @@ export class UnfinishedReplies {
    */
   mustYield(request: object): boolean {
     const isLong = this.#pausedBytes > unfinishedReplyBytes && this.#paused.size > 1;
-    return isLong && this.#paused.keys().next().value !== request;
+    return isLong && this.#queue.keys().next().value !== request;
   }
 
   markPaused(request: object, bytes: number): void {
+    if (bytes > 0 || this.mustYield(request)) this.#queue.add(request);
     if (bytes === 0) return;
     this.#pausedBytes += bytes - (this.#paused.get(request) ?? 0);
     this.#paused.set(request, bytes);
@@ -40,7 +43,8 @@ export class UnfinishedReplies {
 
   /** The request has all its replies, or waits for something else than a turn. */
   endPause(request: object): void {
-    if (this.#paused.size === 0) return;
+    if (this.#queue.size === 0) return;
+    this.#queue.delete(request);
     this.#pausedBytes -= this.#paused.get(request) ?? 0;
     this.#paused.delete(request);
   }
