@@ -14,6 +14,7 @@ import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
 import type { TestCommits } from '../../server/testing/test-commits.ts';
+import { forwardingLimits } from './limits.ts';
 
 type Random = (below: number) => number;
 type Words = readonly string[];
@@ -196,12 +197,28 @@ async function runRounds(client: RawClient, model: ClientModel, random: Random):
   }
 }
 
+/** Some engine calls leave a backlog until the next turn, so that leaders stop in the middle of requests. */
+function addBacklogs(served: AnyNodes, random: Random): void {
+  for (const [from, { engine }] of served.nodes.entries()) {
+    const execute = engine.execute.bind(engine);
+    engine.execute = (...given) => {
+      const ends = { from, to: random(4 * nodes) };
+      if (ends.to < nodes) {
+        served.setBacklog(ends, forwardingLimits.forwardUnsentBytesMax + 1);
+        setImmediate(() => served.setBacklog(ends, 0));
+      }
+      return execute(...given);
+    };
+  }
+}
+
 /** Disturbs the nodes until `isOver`. `rolledBack`: the outcome of some batches. */
 async function disturb(
   served: AnyNodes,
   { random, rolledBack }: { readonly random: Random; readonly rolledBack: Outcome },
   isOver: () => boolean,
 ): Promise<void> {
+  addBacklogs(served, random);
   while (!isOver()) {
     await nextTurn();
     if (random(60) === 0) served.breakConnections();
@@ -312,11 +329,13 @@ describe('writes on the port any', () => {
       const clients = await Promise.all(
         [...served.ports, ...served.ports].map((port) => RawClient.connect(port)),
       );
+      for (const [name, client] of clients.entries()) {
+        await client.expect(['SET', `{list${name % 3}}`, 'v'.repeat(600)], '+OK\r\n');
+      }
       /** The reply to each value that was appended: the length of its list, or an error. */
       const replies = new Map<string, unknown>();
       let isOver = false;
       const append = async (client: RawClient, name: number): Promise<void> => {
-        await client.expect(['SET', `{list${name % 3}}`, 'v'.repeat(600)], '+OK\r\n');
         for (let round = 0; round < 20; round++) {
           const values = Array.from({ length: 1 + random(12) }, (_, i) => `${name}:${round}:${i}`);
           for (const value of values) {
