@@ -4,6 +4,9 @@ import { messages } from '../../engine/reply-texts.ts';
 export const unknownOutcome = Buffer.from(
   '-UNKNOWN the shard lost its leader: whether the write is kept is not known\r\n',
 );
+export const readLost = Buffer.from(
+  '-TRYAGAIN The leader of the shard did not answer this read\r\n',
+);
 export const mayCrash = Buffer.from(
   '-UNKNOWN a node failed while it executed this command, so it is not repeated: see the log of the leader\r\n',
 );

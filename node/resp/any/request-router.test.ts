@@ -273,6 +273,32 @@ describe('a command for a shard without a leader', () => {
   });
 });
 
+describe('a command whose answer is lost', () => {
+  afterEach(() => {
+    laterMs = 0;
+  });
+
+  it('has an unknown outcome only if it changes something', async () => {
+    const executor: Pick<RequestExecutor, 'execute'> = {
+      execute: (_, requester) => {
+        laterMs += 60_000;
+        requester.onAnswer('unknown', new Uint8Array(0));
+      },
+    };
+    const router = makeRouter({ executor: executor as RequestExecutor, network: undefined });
+    for (const [kind, error] of [
+      [{ writes: true }, /^-UNKNOWN /],
+      [{ writes: false, isFlush: true }, /^-UNKNOWN /],
+      [{ writes: false }, /^-TRYAGAIN /],
+    ] as const) {
+      const replies = await new Promise<Uint8Array>((onReplies) => {
+        router.send({ ...request, ...kind, onReplies });
+      });
+      expect(Buffer.from(replies).toString()).to.match(error);
+    }
+  });
+});
+
 describe('a command for a certain node', () => {
   afterEach(() => {
     laterMs = 0;

@@ -9,6 +9,7 @@ import { replyEnd } from './reply-end.ts';
 import {
   noRoomForReplies,
   notServed,
+  readLost,
   refusedByNode,
   repliesLost,
   unknownOutcome,
@@ -84,8 +85,11 @@ export class RoutedRequest implements ForwardedRequest, Requester {
     return this.request.isGone;
   }
 
-  /** The error if the writes may have happened. */
+  /** The error if the commands may have run. Reads have changed nothing, so the client can repeat them. */
   get unknownOutcome(): Buffer {
+    const { writes, isFlush = false, node } = this.request;
+    const isRead = !writes && !isFlush && node === undefined;
+    if (isRead) return this.replyBytes > 0 ? noRoomForReplies : readLost;
     return this.replyBytes > 0 ? repliesLost : unknownOutcome;
   }
 
