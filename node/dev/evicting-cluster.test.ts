@@ -105,3 +105,33 @@ describe('a local cluster that evicts keys', function () {
     }
   });
 });
+
+describe('a cache with a node that returns with a smaller budget', function () {
+  this.timeout(120_000);
+
+  it('evicts until the copies fit', async () => {
+    const options: string[] = [];
+    await using cluster = await startLocalCluster({
+      ...{ ports: await freePorts(2), shards: 2, leader: 0, whenFull: 'EvictLRU' },
+      ...{ memoryLimitBytes: 1024 * mebibyte, memoryBudgetPercent: 25 },
+      nodeOptions: (ordinal) => (ordinal === 1 ? options : []),
+    });
+    const untilCopies = (count: number): Promise<void> =>
+      cluster.until((all) => all.every(({ inSync }) => inSync.length === count), {
+        timeoutMs: 40_000,
+      });
+    await untilCopies(2);
+    const client = new Cluster(cluster.ports.map(({ resp }) => ({ host: localhost, port: resp })));
+    using _ = { [Symbol.dispose]: () => client.disconnect() };
+    const keys = Array.from({ length: 3000 }, (_, key) => `k${key}`);
+    for (const key of keys) await client.set(key, contentOf(key, 60_000));
+    options.push('--import', 'data:text/javascript,process.env.RDB_MEMORY_BUDGET_PERCENT=15');
+    cluster.nodes[1]?.signal('SIGKILL');
+    await untilCopies(1);
+    await untilCopies(2);
+    let kept = 0;
+    for (const key of keys) kept += await client.exists(key);
+    // About 1800 keys fit beside the spare memory.
+    expect(kept).to.be.within(1200, 2400);
+  });
+});

@@ -91,6 +91,11 @@ export const limits = {
    */
   cutsBeyondBudget: 3 / 64,
   /**
+   * Steps of eviction for a full replica that installs no further part of its snapshot. Each takes about 5 % of the
+   * shard. Fewer: a replica far beyond its budget gets no room. More: a broken one costs more keys.
+   */
+  snapshotEvictionStepsMax: 8,
+  /**
    * Share of the budget that a nearly full node loads before it waits for compression again. Higher: a full cache
    * evicts more. Lower: more walks through all values.
    */

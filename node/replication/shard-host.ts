@@ -275,9 +275,9 @@ export class ShardHost implements AsyncDisposable {
     return this.#backupReads.readCopy(shard);
   }
 
-  /** Returns the free memory of a shard's fullest follower. Infinity: it is not known. */
-  followerFreeBytes(shard: number): number {
-    return this.#runners[shard]?.followerFreeBytes ?? Number.POSITIVE_INFINITY;
+  /** Returns the free memory of a shard's fullest follower, or Infinity. Only the evictor calls this. */
+  pollFollowerFreeBytes(shard: number): number {
+    return this.#runners[shard]?.pollFollowerFreeBytes() ?? Number.POSITIVE_INFINITY;
   }
 
   /** Returns the core of a shard, for statistics and tests. */

@@ -31,6 +31,7 @@ import type { LoadedLog, RewriteStep } from './replica-volume.ts';
 import { mustLoadWait } from './replication-memory.ts';
 import { ShardBatches } from './shard-batches.ts';
 import type { ShardRunnerOptions } from './shard-runner-options.ts';
+import { SnapshotRoom } from './snapshot-room.ts';
 import { StoredReplica } from './stored-replica.ts';
 
 type SlotsReceived = Extract<Input, { kind: 'slots-received' }>;
@@ -53,6 +54,7 @@ export class ShardRunner {
   readonly #stored: StoredReplica | undefined;
   readonly #batches: ShardBatches;
   readonly #controlBlock: ControlBlockPublisher;
+  readonly #snapshotRoom: SnapshotRoom;
   readonly #inputs: Input[] = [];
   /** Effects of the last step. `#next` is the index of the first one that is not finished. */
   #effects: readonly Effect[] = [];
@@ -72,6 +74,7 @@ export class ShardRunner {
     this.#options = options;
     this.shard = shard;
     this.core = new ShardCore(options.core);
+    this.#snapshotRoom = new SnapshotRoom(options.followerMemory);
     this.#data = new ReplicaData({ shard, engine, reserve, sessionMemory });
     const { volume, scheduler } = options;
     this.#stored =
@@ -415,9 +418,10 @@ export class ShardRunner {
     if (!this.#isExecuting) this.#controlBlock.updateMemory();
   }
 
-  /** The free memory of the fullest follower. Infinity: it is not known. */
-  get followerFreeBytes(): number {
-    return this.#controlBlock.followerFreeBytes;
+  /** Returns the free memory of the fullest follower that counts for eviction now, or Infinity. */
+  pollFollowerFreeBytes(): number {
+    const receiverBytes = this.#snapshotRoom.takeEvictionStep(this.core.snapshotReceivers());
+    return Math.min(this.#controlBlock.followerFreeBytes, receiverBytes);
   }
 
   #createData({ generation, loads, follows = false }: CreateEffect): void {

@@ -153,7 +153,7 @@ class DataThread {
     this.#sweeper = new Sweeper({ engine, batches, clock, thread, threads });
     this.#evictor = new Evictor({
       ...{ engine, batches, clock, policy: start.settings.whenFull },
-      followerFreeBytes: (shard) => this.#host?.followerFreeBytes(shard),
+      followerFreeBytes: (shard) => this.#host?.pollFollowerFreeBytes(shard),
     });
     // The first keys can be loaded before its timer fires.
     this.#sweeper.sweep();

@@ -136,6 +136,8 @@ export interface Progress {
   /** It holds the log up to this sequence; undefined if unknown. */
   held: number | undefined;
   applied: number;
+  /** What its last answer during a snapshot reported as applied. Only eviction uses this. */
+  appliedInSnapshot: number;
   /** The highest commit index that was sent to it. */
   commitIndexSent: number;
   /** The next entries start after this position; undefined: start with the first pending entry. */

@@ -97,6 +97,7 @@ function updateProgress(state: State, progress: Progress, body: Acknowledgement)
   const { log, nowMs } = state;
   progress.lastMessageAtMs = nowMs;
   progress.resends = 0;
+  if (body.snapshot !== undefined) progress.appliedInSnapshot = body.applied.sequence;
   if (body.problem === 'out-of-memory') {
     // A member without memory stays in the set, and the batch in flight waits for it. To remove it
     // would cost the shard a healthy copy.
@@ -348,6 +349,7 @@ function chooseTargets(state: State, leadership: Leadership): Set<Incarnation> {
       isMember: false,
       held: earlier?.held,
       applied: 0,
+      appliedInSnapshot: 0,
       commitIndexSent: 0,
       sendAfter: undefined,
       sentTo: -1,

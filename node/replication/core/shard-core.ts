@@ -141,6 +141,7 @@ import type { LedShard } from './replica-messages.ts';
 import { type KnownReplica, knownReplicas } from './replica-statistics.ts';
 import { Backoff } from './request-backoff.ts';
 import type { BreakableRule } from './rules.ts';
+import { listSnapshotReceivers, type SnapshotReceiver } from './snapshot-sender.ts';
 import {
   type CommittedSplit,
   findCommittedSplit,
@@ -380,6 +381,10 @@ export class ShardCore {
   isCutUnderWay(to: Incarnation): boolean {
     const sending = this.#state.leadership?.progress.get(to)?.snapshot;
     return sending?.partInFlight?.kind === 'snapshot-cut';
+  }
+
+  snapshotReceivers(): Iterable<SnapshotReceiver> {
+    return listSnapshotReceivers(this.#state);
   }
 
   /** All other incarnations that can be in the in-sync set. The batch in flight waits for them. */

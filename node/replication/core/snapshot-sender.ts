@@ -91,6 +91,31 @@ export function releaseCopy(state: State, leadership: Leadership, { to, progress
   progress.isReleased = true;
 }
 
+/** A connected replica that receives a snapshot. */
+export interface SnapshotReceiver {
+  readonly to: Incarnation;
+  readonly snapshot: number;
+  /** The number of the last part that it has installed; 0 if none. */
+  readonly cuts: number;
+  /** The last sequence that it has applied, and the last one of the leader. */
+  readonly applied: number;
+  readonly logEnd: number;
+}
+
+export function* listSnapshotReceivers({ leadership, log }: State): Iterable<SnapshotReceiver> {
+  for (const { to, progress } of leadership?.targets ?? []) {
+    const { snapshot, appliedInSnapshot: applied } = progress;
+    if (snapshot?.number === undefined) continue;
+    yield {
+      to,
+      snapshot: snapshot.number,
+      cuts: snapshot.cuts,
+      applied,
+      logEnd: log.last.sequence,
+    };
+  }
+}
+
 /** Stores the next part from the shell. `sendSnapshot` sends it. */
 export function queueCut(state: State, input: Extract<Input, { kind: 'cut' }>): void {
   const { leadership, nowMs } = state;
