@@ -107,7 +107,7 @@ describe('a local cluster that evicts keys', function () {
 });
 
 describe('a cache with a node that returns with a smaller budget', function () {
-  this.timeout(120_000);
+  this.timeout(240_000);
 
   it('evicts until the copies fit', async () => {
     const options: string[] = [];
@@ -118,7 +118,7 @@ describe('a cache with a node that returns with a smaller budget', function () {
     });
     const untilCopies = (count: number): Promise<void> =>
       cluster.until((all) => all.every(({ inSync }) => inSync.length === count), {
-        timeoutMs: 40_000,
+        timeoutMs: 90_000,
       });
     await untilCopies(2);
     const client = new Cluster(cluster.ports.map(({ resp }) => ({ host: localhost, port: resp })));

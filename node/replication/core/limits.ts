@@ -198,6 +198,11 @@ export const limits = {
    * the lag of a follower.
    */
   messageBytesMax: 256 * 1024,
+  /**
+   * Refusals in a row after which a snapshot whose entries find no memory starts again. Fewer: other shards
+   * have no time to make room. More: the replica catches up later.
+   */
+  snapshotRefusalsMax: 8,
 } as const;
 
 assert(limits.retryFirstMs <= limits.retryMostMs, 'the first wait exceeds the longest');

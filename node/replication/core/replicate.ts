@@ -28,6 +28,7 @@ import { type LogEntry, samePosition } from './position.ts';
 import type { Log } from './replica-log.ts';
 import type { MessageBody } from './replica-messages.ts';
 import {
+  abandonBlockedSnapshot,
   dropRefusedCut,
   handleSnapshotProgress,
   notBegun,
@@ -107,6 +108,7 @@ function updateProgress(state: State, progress: Progress, body: Acknowledgement)
     if (dropRefusedCut(progress, body.snapshot?.refused, progress.resendAtMs)) {
       state.needsAllRules = true;
     }
+    abandonBlockedSnapshot(state, progress, body);
     return;
   }
   progress.outOfMemoryAnswers = 0;

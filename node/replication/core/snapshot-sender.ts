@@ -205,6 +205,23 @@ export function dropRefusedCut(
 }
 
 /**
+ * Starts the snapshot again if the replica keeps refusing entries for lack of memory. The evictions and
+ * deletions that would make room come after these entries, so they can't reach it.
+ */
+export function abandonBlockedSnapshot(
+  state: State,
+  progress: Progress,
+  { snapshot }: Extract<MessageBody, { kind: 'acknowledgement' }>,
+): void {
+  if (snapshot === undefined || snapshot.number !== progress.snapshot?.number) return;
+  // A refused part blocks no entry. Without any part, a new start would free nothing.
+  if (snapshot.refused !== undefined || snapshot.cuts === 0) return;
+  if (progress.outOfMemoryAnswers < limits.snapshotRefusalsMax) return;
+  progress.snapshot = notBegun;
+  state.needsAllRules = true;
+}
+
+/**
  * Whether a replica that lacks entries after this position can get them from the log. A replica that
  * begins before a split can lack the slots of the earlier entries, so it needs a snapshot.
  */
