@@ -57,8 +57,8 @@ const outcomes = new Map<number, ForwardedOutcome>(
 export interface ForwardedAnswer {
   readonly outcome: ForwardedOutcome;
   /**
-   * The replies to the commands. If the replies are long, or if the shard was split, they are only
-   * those to the first commands. The others were not executed. Empty unless the outcome is `executed`.
+   * The replies to the commands. The last ones can be missing if replies are long, the leader lacks memory for
+   * them, or the shard was split. Their commands were not executed. Empty unless the outcome is `executed`.
    */
   readonly replies: Uint8Array;
 }

@@ -71,6 +71,8 @@ export const forwardingLimits = {
   anyChunkBytesMax: mebibyte,
   /** Commands of one chunk. More: a chunk uses too many numbers of a session. */
   anyChunkCommandsMax: 512,
+  /** Keys of one WATCH. More: it uses too many numbers of a session. */
+  watchedAtOnceMax: 512,
   /**
    * Length of replies at which a leader answers a part of a request. Longer: a client that reads many
    * long values takes memory from others.

@@ -67,8 +67,8 @@ export class RequestExecution implements Parked, Holder {
   #failure: ForwardedOutcome | undefined;
   #replyBytes = 0;
   /**
-   * The answer contains only the first replies, because they are long or the shard has split. The
-   * client's node requests the others later.
+   * The answer contains only the first replies, because they are long, memory is scarce, or the shard has split.
+   * The client's node requests the others later.
    */
   #isPartial = false;
   /** The engine may not have finished the last command or reply. */

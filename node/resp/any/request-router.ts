@@ -65,8 +65,8 @@ export interface ClientRequest {
   /** The client has closed its side of the connection. Then a write doesn't wait for a leader, because a newer one can come first. */
   readonly hasLeft?: boolean;
   /**
-   * Called once, perhaps before `send` returns. If the replies are long, or if the shard was split,
-   * those to the last commands are missing, and these commands were not executed. The caller
+   * Called once, perhaps before `send` returns. The replies to the last commands can be missing
+   * (see `ForwardedAnswer`), and these commands were not executed. The caller
    * releases the bytes. `isFinal`: the commands must not be sent again, also if the replies are redirects.
    */
   onReplies(replies: Uint8Array, isFinal?: boolean): void;

@@ -8,6 +8,7 @@ import { AnyTransaction } from './any-transaction.ts';
 import { nulls } from './blocking-request.ts';
 import type { CommandReader } from './command-reader.ts';
 import { executeTransaction } from './execute-transaction.ts';
+import { forwardingLimits } from './limits.ts';
 import { isErrorReply } from './reply-end.ts';
 import type { RequestRouter } from './request-router.ts';
 import { severalSlots } from './several-slots.ts';
@@ -22,9 +23,6 @@ export interface Replier {
   /** Calls `begin` at once. No other command runs until `onReply` is called. */
   replyLater(begin: (onReply: ReplyListener) => void): void;
 }
-
-/** More would use too many numbers of a session. */
-const watchedAtOnceMax = 512;
 
 export class TransactionCommands {
   readonly #options: RunnerOptions;
@@ -145,7 +143,7 @@ export class TransactionCommands {
       this.#replier.replyNow(severalSlots);
     } else if (!versions.every((version) => /^(0|[1-9]\d{0,15})$/.test(version))) {
       this.#replier.replyNow(messages.NOT_AN_INTEGER);
-    } else if (keys.length > watchedAtOnceMax || !watched.reserve(keys)) {
+    } else if (keys.length > forwardingLimits.watchedAtOnceMax || !watched.reserve(keys)) {
       this.#isWatchLost = true;
       this.#replier.replyNow(messages.TOO_MANY_WATCHED);
     } else {

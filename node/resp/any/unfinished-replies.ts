@@ -12,7 +12,7 @@ export class UnfinishedReplies {
   /** Requests that only wait for the next turn, with the length of their replies. */
   readonly #paused = new Map<object, number>();
   #pausedBytes = 0;
-  /** These requests and those that yield to them, oldest first. So newer ones can't always take the memory first. */
+  /** These requests and those that yield to them, oldest first. Without this order, new requests could starve old ones. */
   readonly #queue = new Set<object>();
 
   /** Whether a request should send its first replies instead of waiting for its shard. */
@@ -41,7 +41,7 @@ export class UnfinishedReplies {
     this.#paused.set(request, bytes);
   }
 
-  /** The request has all its replies, or waits for something else than a turn. */
+  /** The request has all its replies, or waits for something other than a turn. */
   endPause(request: object): void {
     if (this.#queue.size === 0) return;
     this.#queue.delete(request);
