@@ -24,6 +24,7 @@ import {
   type Recipient,
 } from './message-checks.ts';
 import type {
+  ArrivingAnswer,
   ForwardedAnswer,
   ForwardedRequest,
   RequestConnection,
@@ -70,6 +71,8 @@ const notExecuted: ForwardedAnswer = { outcome: 'not-executed', replies: new Uin
 export interface Forwarding {
   onRequest(from: RequestConnection, number: number, request: ForwardedRequest): void;
   onAnswer(from: RequestConnection, number: number, answer: ForwardedAnswer): void;
+  /** False: this node has no memory for the answer, and no longer expects it. */
+  keepsAnswer(from: RequestConnection, answer: ArrivingAnswer): boolean;
   onClosed(connection: RequestConnection): void;
 }
 
@@ -328,6 +331,7 @@ export class PeerNetwork implements Disposable {
         }
       },
       answer: (number, answer) => this.forwarding?.onAnswer(connection, number, answer),
+      keepsAnswer: (answer) => this.forwarding?.keepsAnswer(connection, answer) ?? true,
       publication: (publication) => this.onPublication(publication),
     };
   }

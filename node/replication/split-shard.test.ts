@@ -136,6 +136,7 @@ describe('a shard that splits', () => {
     const result = Promise.withResolvers<string>();
     network.forwarding = {
       onRequest: () => {},
+      keepsAnswer: () => true,
       onAnswer: (_, __, { outcome }) => result.resolve(outcome),
       onClosed: (closed) => closed === connection && result.resolve('closed'),
     };

@@ -23,6 +23,7 @@ import { ShardTime } from '../replication/shard-time.ts';
 import { AwayEnd, HomeEnd, replicationHome } from '../replication/thread-links.ts';
 import { RequestExecutor } from '../resp/any/request-executor.ts';
 import { RequestRouter } from '../resp/any/request-router.ts';
+import { SpareMemory } from '../resp/any/spare-memory.ts';
 import { InfoBaseline } from '../resp/info-counters.ts';
 import { KeyspaceNotifications } from '../resp/notifications/keyspace-notifications.ts';
 import { PubSub } from '../resp/pubsub/pubsub.ts';
@@ -44,6 +45,7 @@ import { recordPeakMemory } from '../runtime/memory-figures.ts';
 import { OneAtATime } from '../runtime/one-at-a-time.ts';
 import { PeerRefusals } from '../runtime/peer-refusals.ts';
 import { readMicroseconds } from '../runtime/precise-time.ts';
+import { observeProcessMemory } from '../runtime/process-memory.ts';
 import { Rates } from '../runtime/rates.ts';
 import { schedulerOn } from '../runtime/scheduler.ts';
 import { ProcessStatistics, type ThreadStatistics } from '../runtime/statistics.ts';
@@ -344,12 +346,13 @@ class DataThread {
     const promiseMs = (): number => this.#settings.promiseMilliseconds;
     const makeRouter: AnyPort['makeRouter'] = ({ parking, dispatch, ...context }) => {
       const sessions = (shard: number) => this.#host?.sessions(shard);
+      const spare = new SpareMemory(observeProcessMemory(this.#start.memoryLimitBytes), clock);
       const executor = new RequestExecutor({
         ...{ engine, clock, time, batches, pubsub, scripts, parking, dispatch },
-        ...{ sessions, isReplicated, promiseMs },
+        ...{ sessions, isReplicated, promiseMs, spare },
       });
       const router = new RequestRouter({
-        ...{ ...context, services: this.#services, executor, network },
+        ...{ ...context, services: this.#services, executor, network, spare },
         leaderOf: (shard) => this.#host?.otherLeader(shard),
         random: (bytes) => void randomFillSync(bytes),
       });

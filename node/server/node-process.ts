@@ -173,6 +173,7 @@ export class NodeProcess {
         users,
         certificates: configuration.certificates,
         memoryBounds: configuration.budget.bounds,
+        memoryLimitBytes: configuration.budget.memoryLimitBytes,
         host,
         thread,
         threads,

@@ -24,6 +24,8 @@ export interface ThreadStart {
   readonly certificates: Certificates | undefined;
   /** Maximum memory of each part of the node. */
   readonly memoryBounds: MemoryBounds;
+  /** Bytes that the whole process can use. */
+  readonly memoryLimitBytes: number;
   /**
    * The address to listen on: `RDB_BIND_ADDRESS`, or an equivalent one that this machine supports.
    */

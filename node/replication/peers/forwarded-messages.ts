@@ -37,6 +37,7 @@ export interface ForwardedRequest {
  * - `unknown`: the shard lost its leader before the commit. The next leader may commit the writes.
  * - `session-ended`: the shard no longer knows the session, or can't begin it.
  * - `no-memory`: a replica has no memory left for the writes.
+ * - `no-room`: the commands only read, and this node has no memory for their long replies now.
  * - `fault`: the commands caused a fault in this node, which can end now.
  */
 export type ForwardedOutcome = keyof typeof wireOutcomes;
@@ -47,6 +48,7 @@ const wireOutcomes = {
   unknown: WireOutcome.UNKNOWN,
   'session-ended': WireOutcome.SESSION_ENDED,
   'no-memory': WireOutcome.NO_MEMORY,
+  'no-room': WireOutcome.NO_ROOM,
   fault: WireOutcome.FAULT,
 } as const satisfies Record<string, WireOutcome>;
 
@@ -61,6 +63,13 @@ export interface ForwardedAnswer {
    * them, or the shard was split. Their commands were not executed. Empty unless the outcome is `executed`.
    */
   readonly replies: Uint8Array;
+}
+
+/** A long answer whose frame is incomplete. */
+export interface ArrivingAnswer {
+  readonly number: number;
+  readonly bytes: number;
+  readonly missingBytes: number;
 }
 
 /** A connection between two nodes, as far as requests need it. */
@@ -179,6 +188,11 @@ export function writeAnswer(
   to.number(answerField.number, number);
   to.number(answerField.outcome, wireOutcomes[outcome]);
   to.longBytes(answerField.replies, replies);
+}
+
+/** Reads only the first field of an answer. */
+export function readAnswerNumber(from: WireReader): number | undefined {
+  return from.next() && from.field === answerField.number ? from.number() : undefined;
 }
 
 export function readAnswer(from: WireReader): { number: number; answer: ForwardedAnswer } {

@@ -31,6 +31,8 @@ export class FrameReader {
   #held = 0;
   /** Length of the incomplete frame, including its header. Undefined: the header is incomplete. */
   #wanted: number | undefined;
+  /** Bytes of a skipped frame that have not arrived yet. */
+  #skipped = 0;
 
   constructor(bytesMax: number, onFrame: OnFrame) {
     this.#bytesMax = bytesMax;
@@ -42,6 +44,23 @@ export class FrameReader {
     return this.#room.length;
   }
 
+  /** The incomplete frame, once much of it has arrived. Its last `missingBytes` have no valid content. */
+  get longFrame(): { readonly frame: Buffer; readonly missingBytes: number } | undefined {
+    if (this.#held <= limits.frameRoomBytesKept) return undefined;
+    return {
+      frame: this.#room.subarray(headerBytes),
+      missingBytes: this.#room.length - this.#held,
+    };
+  }
+
+  /** Drops `longFrame`, including the bytes that arrive later. */
+  skipFrame(): void {
+    this.#skipped = this.#room.length - this.#held;
+    this.#room = nothing;
+    this.#held = 0;
+    this.#wanted = undefined;
+  }
+
   /** Accepts longer frames, because the peer is now authenticated. */
   allow(bytesMax: number): void {
     this.#bytesMax = bytesMax;
@@ -50,7 +69,8 @@ export class FrameReader {
   /** Processes bytes of the stream. The caller can overwrite them afterwards. */
   readChunk(chunk: Uint8Array): void {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    let at = 0;
+    let at = Math.min(this.#skipped, bytes.length);
+    this.#skipped -= at;
     while (this.#held > 0 && at < bytes.length) at += this.#complete(bytes.subarray(at));
     while (bytes.length - at >= headerBytes) {
       const end = at + this.#lengthOf(bytes, at);

@@ -22,6 +22,7 @@ import type { AuthenticatedPeer } from './introduction.ts';
 import { limits } from './limits.ts';
 import {
   type FrameHandlers,
+  findSingleAnswer,
   frameField,
   readFrame,
   wholeFrame,
@@ -283,10 +284,22 @@ export class PeerConnection {
     this.#lastReceivedMs = this.#options.nowMs();
     try {
       this.#reader.readChunk(bytes);
+      this.#skipUnwantedAnswer();
     } catch (error) {
       if (!(error instanceof BrokenFrame) && !(error instanceof RangeError)) throw error;
       this.refuseBroken(error.message);
     }
+  }
+
+  /** All peers can send a long answer at the same time, and these may not fit into memory together. */
+  #skipUnwantedAnswer(): void {
+    const arriving = this.#reader.longFrame;
+    if (arriving === undefined || this.#closed) return;
+    const { frame, missingBytes } = arriving;
+    const number = findSingleAnswer(frame);
+    if (number === undefined) return;
+    const isKept = this.#handlers.keepsAnswer?.({ number, bytes: frame.length, missingBytes });
+    if (isKept === false) this.#reader.skipFrame();
   }
 
   #frame(frame: Buffer, isOwn: boolean): void {

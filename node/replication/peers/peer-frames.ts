@@ -14,9 +14,11 @@ import type { Publication } from '../../engine/kept-messages.ts';
 import { epoch, generation, type Incarnation } from '../core/identity.ts';
 import type { Heartbeat, HeartbeatAnswer, PromiseRefusal } from '../core/replica-messages.ts';
 import {
+  type ArrivingAnswer,
   type ForwardedAnswer,
   type ForwardedRequest,
   readAnswer,
+  readAnswerNumber,
   readPublication,
   readRequest,
 } from './forwarded-messages.ts';
@@ -52,6 +54,8 @@ export interface FrameHandlers {
   /** `number` identifies the request on this connection. */
   request(number: number, request: ForwardedRequest): void;
   answer(number: number, answer: ForwardedAnswer): void;
+  /** Called again and again while a long answer arrives. False: it is skipped, and `answer` is not called. */
+  keepsAnswer?(answer: ArrivingAnswer): boolean;
   publication(publication: Publication): void;
 }
 
@@ -116,6 +120,15 @@ export function readFrame(
         from.skip();
     }
   }
+}
+
+/** Returns the number of the request, if the frame consists of one answer. It reads only the first bytes. */
+export function findSingleAnswer(frame: Buffer): number | undefined {
+  const from = new WireReader(frame);
+  if (!from.next() || from.field !== frameField.answers) return undefined;
+  const answer = from.view();
+  const isAlone = answer.byteOffset + answer.length === frame.byteOffset + frame.length;
+  return isAlone ? readAnswerNumber(new WireReader(answer)) : undefined;
 }
 
 export function writeHeartbeat(to: WireWriter, beat: Heartbeat, clockMs: number): void {

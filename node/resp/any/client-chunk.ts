@@ -313,6 +313,8 @@ function findWholeBuffer(parts: readonly Part[]): Uint8Array | undefined {
   const { replies } = parts[0] as Part;
   let at = 0;
   for (const part of parts) {
+    // The first part of a split command has its whole reply.
+    if (part.replyStart === part.replyEnd) continue;
     if (part.replies !== replies || part.replyStart !== at) return undefined;
     at = part.replyEnd;
   }

@@ -17,7 +17,7 @@ export const noRoomForReplies = Buffer.from(
   '-BUSY this node has no room for a long reply, because other clients do not read theirs: try again later\r\n',
 );
 export const repliesLost = Buffer.from(
-  '-UNKNOWN the command can have run, but this node had no memory for its reply: request fewer long values at once\r\n',
+  '-UNKNOWN the command can have run, but a node had no memory for its reply: request fewer long values at once\r\n',
 );
 export const outOfMemory = Buffer.from(messages.OUT_OF_MEMORY);
 export const lostTwice = Buffer.from(

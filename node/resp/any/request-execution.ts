@@ -24,9 +24,12 @@ import { Reply } from '../resp-reply.ts';
 import { scriptPermission } from '../script-permission.ts';
 import type { EngineHandles } from './engine-handles.ts';
 import { forwardingLimits } from './limits.ts';
+import { repliesLost } from './request-errors.ts';
 import type { ExecutorContext, Requester } from './request-executor.ts';
 import { RequestReplies } from './request-replies.ts';
+import { execBytes, isTransaction } from './request-transaction.ts';
 import { ShardCaller } from './shard-caller.ts';
+import { repliesTooLong } from './too-long-replies.ts';
 import type { UnfinishedReplies } from './unfinished-replies.ts';
 
 const nothing = Buffer.alloc(0);
@@ -35,10 +38,6 @@ const commandsOfNode: ReadonlySet<string> = new Set([
   ...['CHANGEDKEYS', 'CLIENT', 'COUNTRECEIVERS', 'EVENTTYPES', 'PUBSUB', 'SCRIPT'],
   ...['BGREWRITEAOF', 'BGSAVE', 'LASTSAVE', 'SAVE'],
 ]);
-/** The beginning of a transaction (any-transaction.ts). */
-const transaction = /^\*\d+\r\n\$\d+\r\n(MULTI|WATCHVERSION)\r\n/;
-const transactionBytes = 32;
-const execBytes = '*1\r\n$4\r\nEXEC\r\n'.length;
 
 interface ExecutionOptions {
   readonly context: ExecutorContext;
@@ -221,14 +220,16 @@ export class RequestExecution implements Parked, Holder {
     this.#at = stop === Stop.Call ? this.#startOfLast(commands) : end;
     if (outputEnd > 0) this.#replies.add(Buffer.from(engine.output.subarray(0, outputEnd)));
     this.#countReplies(outputEnd);
-    const isCopied = stop !== Stop.LongValue || this.#copyLongValue();
+    const continues = engine.isInReply(handle);
+    const valueBytes = stop === Stop.LongValue ? engine.result.length : 0;
+    const error = this.#checkGrowth(valueBytes, continues);
+    if (stop === Stop.LongValue) this.#takeLongValue({ fits: error === undefined });
     this.#options.context.pubsub.publishKept();
     const held = batches.hold(this);
     this.#batches += held;
-    const continues = engine.isInReply(handle);
-    if (!isCopied || (continues && this.#replyBytes > forwardingLimits.collectedReplyBytesMax)) {
+    if (error !== undefined) {
       if (continues) this.#at = frameEnd(request.commands, end, request.commands.length);
-      this.#cutOffReply();
+      this.#cutOffReply(error);
       this.#record(id, held > 0);
       return true;
     }
@@ -301,9 +302,11 @@ export class RequestExecution implements Parked, Holder {
   }
 
   /** The command that ends at `#at` gets an error, and is the last one of this answer. */
-  #cutOffReply(): void {
-    const { commands } = this.#options.request;
-    this.#replies.refuseLast(commands, this.#at);
+  #cutOffReply(error: Buffer): void {
+    const { commands, id } = this.#options.request;
+    // Reads lose nothing if they run again later.
+    if (id === undefined && error === repliesLost) this.#failure = 'no-room';
+    else this.#replies.refuseLast(commands, this.#at, error);
     this.#isPartial = true;
     this.#isCutOff = true;
   }
@@ -314,8 +317,7 @@ export class RequestExecution implements Parked, Holder {
    */
   get #isInTransaction(): boolean {
     const { commands } = this.#options.request;
-    if (this.#at === commands.length) return false;
-    return transaction.test(Buffer.from(commands.subarray(0, transactionBytes)).toString('latin1'));
+    return this.#at < commands.length && isTransaction(commands);
   }
 
   /**
@@ -384,16 +386,25 @@ export class RequestExecution implements Parked, Holder {
     return false;
   }
 
-  /** Returns false if it is too long. It can be a whole reply, such as that of HMGET. */
-  #copyLongValue(): boolean {
+  /** Returns an error if the last reply can't get its long value, or can't continue. */
+  #checkGrowth(valueBytes: number, continues: boolean): Buffer | undefined {
+    if (valueBytes === 0 && !continues) return undefined;
+    const { context, request } = this.#options;
+    const bytesMax = forwardingLimits.collectedReplyBytesMax;
+    const bytes = this.#replyBytes + valueBytes;
+    // A long value can be a whole reply, such as that of HMGET.
+    const valueBytesMax = Math.max(bytesMax, context.engine.arena.options.valueBytesMax);
+    if (valueBytes > valueBytesMax || (continues && bytes > bytesMax)) return repliesTooLong;
+    const growth = { bytes, missingBytes: valueBytes, isRead: request.id === undefined };
+    return context.spare.canGrow(growth) ? undefined : repliesLost;
+  }
+
+  #takeLongValue({ fits }: { readonly fits: boolean }): void {
     const { engine } = this.#options.context;
     const { address, offset, length } = engine.result;
-    const { valueBytesMax } = engine.arena.options;
-    const fits = length <= Math.max(forwardingLimits.collectedReplyBytesMax, valueBytesMax);
     if (fits) this.#replies.addLongValue(engine.view(address + offset, length));
     engine.unpin(address);
     this.#countReplies(length);
-    return fits;
   }
 
   /** Records the replies since the last record, if the engine call has written. */
@@ -460,8 +471,9 @@ export class RequestExecution implements Parked, Holder {
 
   #finishIfCommitted(): void {
     if (this.#batches > 0) return;
+    const { context, handles, handle, requester, request } = this.#options;
+    if (this.#failure === undefined) context.spare.prepareCopy(this.#replyBytes);
     this.#countReplies(-this.#replyBytes);
-    const { handles, handle, requester, request } = this.#options;
     if (this.#failure !== undefined) {
       handles.drop(handle);
       // The first commands may be executed, though the last ones are not.

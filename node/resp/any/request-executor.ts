@@ -18,6 +18,7 @@ import type { PubSub } from '../pubsub/pubsub.ts';
 import type { ConnectionContext } from '../resp-context.ts';
 import { EngineHandles } from './engine-handles.ts';
 import { RequestExecution } from './request-execution.ts';
+import type { SpareMemory } from './spare-memory.ts';
 import { UnfinishedReplies } from './unfinished-replies.ts';
 
 export interface ExecutorContext {
@@ -28,6 +29,7 @@ export interface ExecutorContext {
   readonly pubsub: PubSub;
   readonly scripts: Pick<ScriptRunner, 'permission'>;
   readonly parking: Parking;
+  readonly spare: SpareMemory;
   /** The session table of a shard. */
   sessions(shard: number): Sessions | undefined;
   /** Whether writes of the shard wait for other replicas. */

@@ -2,7 +2,7 @@
  * Collects the replies of one request (request-execution.ts), and converts them to and from records of
  * the session table. Each `end` is a byte offset in the commands of the request.
  */
-import { refuseLastReply } from './too-long-replies.ts';
+import { dropLastReply } from './too-long-replies.ts';
 
 const lineEnd = Buffer.from('\r\n');
 const nothing = Buffer.alloc(0);
@@ -49,14 +49,18 @@ export class RequestReplies {
     this.#unrecordedReply = this.#replies.length;
   }
 
-  /** Gives the command before `end` an error, because its reply is too long. */
-  refuseLast(commands: Uint8Array, end: number): void {
+  /** Gives the command before `end` an error instead of its incomplete reply. */
+  refuseLast(commands: Uint8Array, end: number, error: Buffer): void {
     const unrecorded = this.#replies.splice(this.#unrecordedReply);
-    this.#replies.push(refuseLastReply(unrecorded, commands.subarray(this.#unrecordedAt, end)));
+    this.#replies.push(
+      dropLastReply(unrecorded, commands.subarray(this.#unrecordedAt, end)),
+      error,
+    );
   }
 
+  /** Call this once. The pieces become garbage, so the next copy can use their memory. */
   joinReplies(): Uint8Array {
     const [first = nothing] = this.#replies;
-    return this.#replies.length > 1 ? Buffer.concat(this.#replies) : first;
+    return this.#replies.length > 1 ? Buffer.concat(this.#replies.splice(0)) : first;
   }
 }

@@ -13,6 +13,7 @@ import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { type ClientRequest, RequestRouter, type RouterOptions } from './request-router.ts';
+import { SpareMemory } from './spare-memory.ts';
 
 let role = 'leader';
 let laterMs = 0;
@@ -32,6 +33,7 @@ function makeRouter(
 ): RequestRouter {
   return new RequestRouter({
     services: services as unknown as Services,
+    spare: new SpareMemory({ freeBytes: () => Infinity, collectGarbage: () => {} }, services.clock),
     ...options,
     statistics: { add: () => {}, set: () => {} } as unknown as ThreadStatistics,
     leaderOf: () => undefined,

@@ -12,6 +12,7 @@ import { Sessions } from '@r-db/proto/write-sessions.ts';
 import { type Incarnation, nodeOf } from '../../replication/core/identity.ts';
 import type { Forwarding, PeerLink } from '../../replication/peer-network.ts';
 import type {
+  ArrivingAnswer,
   ForwardedAnswer,
   ForwardedOutcome,
   ForwardedRequest,
@@ -29,6 +30,7 @@ import { ReplyRoom } from './reply-room.ts';
 import { lostTwice, mayCrash, outOfMemory } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
+import type { SpareMemory } from './spare-memory.ts';
 import { repliesTooLong } from './too-long-replies.ts';
 
 /** Commands of one client for one shard. */
@@ -89,6 +91,7 @@ export interface RouterOptions {
   readonly statistics: ThreadStatistics;
   readonly services: Services;
   readonly executor: RequestExecutor;
+  readonly spare: SpareMemory;
   /** Undefined: this node has no peers. */
   readonly network: RequestNetwork | undefined;
   /** Returns the node that leads a shard, unless it is this one. */
@@ -266,6 +269,9 @@ export class RequestRouter implements Forwarding {
       case 'no-memory':
         this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : outOfMemory);
         return;
+      case 'no-room':
+        this.#awaitRoom(routed, Math.max(routed.replyBytes, forwardingLimits.borrowingReplyBytes));
+        return;
       case 'fault':
         this.#fail(routed, mayCrash);
         return;
@@ -294,13 +300,17 @@ export class RequestRouter implements Forwarding {
       if (routed.replyBytes > 0) this.#room.advancedMs = this.services.clock.monotonicMs();
       this.#end(routed, replies);
     } else {
-      this.#room.endAttempt(routed);
       if (writes) routed.kept = this.#kept.keepReplies(replies);
-      // Without a copy, the leader must repeat the replies later. It may have forgotten them, but not the writes.
-      routed.mayBeExecuted ||= writes;
-      routed.replyBytes = replies.length;
-      this.#retry(routed);
+      this.#awaitRoom(routed, replies.length);
     }
+  }
+
+  #awaitRoom(routed: RoutedRequest, replyBytes: number): void {
+    this.#room.endAttempt(routed);
+    // Without a copy, the leader must repeat the replies later. It may have forgotten them, but not the writes.
+    routed.mayBeExecuted ||= routed.request.writes;
+    routed.replyBytes = replyBytes;
+    this.#retry(routed);
   }
 
   /** Whether a request waits for the room that the replies of other clients have. */
@@ -387,6 +397,7 @@ export class RequestRouter implements Forwarding {
       session.releaseNumber(routed.number);
     }
     this.#room.heldBytes += replies.length;
+    this.#options.spare.prepareCopy(replies.length + (request.collectedBytes ?? 0));
     request.onReplies(replies, isFinal);
   }
 
@@ -436,6 +447,18 @@ export class RequestRouter implements Forwarding {
       },
     });
     if (!isAnswered && request.id === undefined) this.#reads.set(from, reads.set(number, false));
+  }
+
+  keepsAnswer(from: RequestConnection, { number, bytes, missingBytes }: ArrivingAnswer): boolean {
+    const sent = this.#sent.get(from);
+    const routed = sent?.get(number);
+    // The answer of a certain node can't be requested again.
+    if (routed === undefined || routed.request.node !== undefined) return true;
+    const isRead = !routed.request.writes;
+    if (this.#options.spare.canGrow({ bytes, missingBytes, isRead })) return true;
+    sent?.delete(number);
+    this.#awaitRoom(routed, bytes);
+    return false;
   }
 
   onAnswer(from: RequestConnection, number: number, { outcome, replies }: ForwardedAnswer): void {

@@ -8,16 +8,13 @@ export const repliesTooLong = Buffer.from(
   `-ERR the replies have more than ${forwardingLimits.collectedReplyBytesMax} bytes, and a write can have happened: request fewer values at once\r\n`,
 );
 
-/**
- * Replaces the reply to the last of `commands` with an error. This reply is incomplete or missing in
- * `replies`.
- */
-export function refuseLastReply(replies: readonly Uint8Array[], commands: Uint8Array): Buffer {
+/** Returns the replies to all `commands` but the last one, whose reply is incomplete or missing. */
+export function dropLastReply(replies: readonly Uint8Array[], commands: Uint8Array): Buffer {
   const all = Buffer.concat(replies);
   let end = 0;
   const { length } = commands;
   for (let at = frameEnd(commands, 0, length); at < length; at = frameEnd(commands, at, length)) {
     end = replyEnd(all, end);
   }
-  return Buffer.concat([all.subarray(0, end), repliesTooLong]);
+  return Buffer.from(all.subarray(0, end));
 }

@@ -18,6 +18,7 @@ import { WireReader } from '../../replication/peers/wire-reader.ts';
 import { WireWriter } from '../../replication/peers/wire-writer.ts';
 import { RequestExecutor } from '../../resp/any/request-executor.ts';
 import { RequestRouter } from '../../resp/any/request-router.ts';
+import { SpareMemory } from '../../resp/any/spare-memory.ts';
 import { RawClient } from './raw-client.ts';
 import { type Served, type ServeOptions, serveResp } from './serve-resp.ts';
 import { TestCommits } from './test-commits.ts';
@@ -49,6 +50,8 @@ export interface SplitSlots {
 
 export interface AnyOptions extends ServeOptions {
   readonly sessionBounds?: SessionBounds;
+  /** Returns the unused memory of a node's process. Default: it has no limit. */
+  readonly freeBytes?: (node: number) => number;
 }
 
 export async function serveAny(count: number, options: AnyOptions = {}): Promise<AnyNodes> {
@@ -77,13 +80,18 @@ export async function serveAny(count: number, options: AnyOptions = {}): Promise
         const own = new TestCommits({ engine, batches, onBatchOver, sessionBounds });
         commits.push(own);
         const promiseMs = () => services.settings().promiseMilliseconds;
+        const memory = {
+          freeBytes: () => options.freeBytes?.(node) ?? Infinity,
+          collectGarbage: () => {},
+        };
+        const spare = new SpareMemory(memory, services.clock);
         const executor = new RequestExecutor({
-          ...{ ...services, parking, dispatch, promiseMs },
+          ...{ ...services, parking, dispatch, promiseMs, spare },
           sessions: (shard) => own.sessions(shard),
           isReplicated: (shard) => own.isReplicated(shard),
         });
         const router = new RequestRouter({
-          ...{ ...context, services, executor },
+          ...{ ...context, services, executor, spare },
           network: {
             get connected() {
               const all = Array.from({ length: count }, (_, other) => incarnationOf(other));

@@ -1,0 +1,90 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
+import { RawClient } from '../../server/testing/raw-client.ts';
+import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
+import { repliesLost } from './request-errors.ts';
+import { SpareMemory } from './spare-memory.ts';
+
+const mebibyte = 2 ** 20;
+
+describe('spare memory', () => {
+  const read = { bytes: 8 * mebibyte, missingBytes: 8 * mebibyte, isRead: true };
+  let state: { free: number; garbage: number; nowMs: number; collections: number };
+  let spare: SpareMemory;
+
+  beforeEach(() => {
+    state = { free: 0, garbage: 0, nowMs: 0, collections: 0 };
+    const collectGarbage = (): void => {
+      const { free, garbage, nowMs, collections } = state;
+      state = { free: free + garbage, garbage: 0, nowMs: nowMs + 20, collections: collections + 1 };
+    };
+    const memory = { freeBytes: () => state.free * mebibyte, collectGarbage };
+    spare = new SpareMemory(memory, { monotonicMs: () => state.nowMs });
+  });
+
+  it('collects garbage only if the replies need its memory', () => {
+    state.free = 100;
+    expect([spare.canGrow(read), state.collections]).to.deep.equal([true, 0]);
+    Object.assign(state, { free: 40, garbage: 60 });
+    expect([spare.canGrow(read), state.collections]).to.deep.equal([true, 1]);
+  });
+
+  it('spends a tenth of the time on collections while reads wait', () => {
+    for (; state.nowMs < 2_000; state.nowMs++) expect(spare.canGrow(read)).to.equal(false);
+    expect(state.collections).to.equal(10);
+  });
+
+  it('never refuses the replies to writes because of garbage', () => {
+    spare.canGrow(read);
+    state.garbage = 30;
+    expect(spare.canGrow({ ...read, isRead: false })).to.equal(true);
+  });
+});
+
+for (const node of [0, 1]) {
+  describe(`a leader without spare memory (client at node ${node})`, function () {
+    this.timeout(60_000);
+    const value = 'v'.repeat(900_000);
+    const values = Array(4).fill(value);
+    let served: AnyNodes;
+    let client: RawClient;
+    let freeBytes: number;
+
+    beforeEach(async () => {
+      freeBytes = 0;
+      const bounds = { inputBytes: 2 ** 24, outputBytes: 2 ** 22 };
+      served = await serveAny(2, { shards: 1, bounds, freeBytes: () => freeBytes });
+      client = await RawClient.connect(served.ports[node] ?? 0);
+      await runCommand(client, 'SET', 'a', value);
+    });
+
+    afterEach(async () => {
+      await client[Symbol.asyncDispose]();
+      await served[Symbol.asyncDispose]();
+    });
+
+    it('answers a long read when it has memory again, and shorter ones at once', async () => {
+      expect(await runCommand(client, 'GET', 'a')).to.equal(value);
+      client.command('MGET', 'a', 'a', 'a', 'a');
+      while ((served.nodes[node]?.statistics.sum('repeatedRequests') ?? 0) < 3) await nextTurn();
+      freeBytes = 100 * mebibyte;
+      expect(await readReply(client)).to.deep.equal(values);
+    });
+
+    it('returns removed elements in the memory that reads must leave', async () => {
+      for (const one of values) await runCommand(client, 'RPUSH', 'list', one);
+      freeBytes = 20 * mebibyte;
+      expect(await runCommand(client, 'LPOP', 'list', '4')).to.deep.equal(values);
+    });
+
+    it('executes a write once if its reply finds no memory', async () => {
+      await runCommand(client, 'MULTI');
+      await runCommand(client, 'INCR', '{a}n');
+      await runCommand(client, 'MGET', 'a', 'a', 'a', 'a');
+      await client.expect(['EXEC'], repliesLost.toString());
+      expect(await runCommand(client, 'GET', '{a}n')).to.equal('1');
+    });
+  });
+}

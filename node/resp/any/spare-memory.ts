@@ -1,0 +1,60 @@
+/**
+ * Decides whether long replies can grow. They borrow the memory that the other parts of the budget don't use
+ * at the moment (docs/adr/0019-long-replies-borrow-memory.md).
+ */
+import type { Clock } from '../../runtime/clock.ts';
+import type { ProcessMemory } from '../../runtime/process-memory.ts';
+import { forwardingLimits } from './limits.ts';
+
+const { borrowingReplyBytes, collectedReplyBytesMax, replyCopies } = forwardingLimits;
+const { garbageBytesMin, collectionTimeShare } = forwardingLimits;
+
+/** The replies to one request, while a leader collects them or another node receives them. */
+export interface GrowingReplies {
+  /** Their length as far as it is known, including `missingBytes`. */
+  readonly bytes: number;
+  /** The part that uses no memory yet. */
+  readonly missingBytes: number;
+  /** The commands only read, so they can run again later. */
+  readonly isRead: boolean;
+}
+
+export class SpareMemory {
+  readonly #memory: ProcessMemory;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** Free bytes after the last collection. */
+  #collectedFreeBytes = 0;
+  #nextCollectionMs = 0;
+
+  constructor(memory: ProcessMemory, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#memory = memory;
+    this.#clock = clock;
+  }
+
+  /**
+   * Whether the replies fit, together with their later copies. Reads leave room for the copies of the longest replies.
+   * So they fail before writes, whose replies can contain the only copy of removed elements.
+   */
+  canGrow({ bytes, missingBytes, isRead }: GrowingReplies): boolean {
+    if (bytes <= borrowingReplyBytes) return true;
+    const copiedBytes = isRead ? Math.max(bytes, collectedReplyBytesMax) : bytes;
+    return this.#makeRoom(missingBytes + replyCopies * copiedBytes, { isUrgent: !isRead });
+  }
+
+  /** Frees the garbage of earlier copies, if another copy of so many bytes needs its memory. */
+  prepareCopy(bytes: number): void {
+    if (bytes > borrowingReplyBytes) this.#makeRoom(bytes + garbageBytesMin, { isUrgent: false });
+  }
+
+  #makeRoom(bytes: number, { isUrgent }: { readonly isUrgent: boolean }): boolean {
+    const freeBytes = this.#memory.freeBytes();
+    if (bytes <= freeBytes) return true;
+    const startMs = this.#clock.monotonicMs();
+    const hasGrown = this.#collectedFreeBytes - freeBytes >= garbageBytesMin;
+    if (!isUrgent && !hasGrown && startMs < this.#nextCollectionMs) return false;
+    this.#memory.collectGarbage();
+    this.#nextCollectionMs = startMs + (this.#clock.monotonicMs() - startMs) / collectionTimeShare;
+    this.#collectedFreeBytes = this.#memory.freeBytes();
+    return bytes <= this.#collectedFreeBytes;
+  }
+}
