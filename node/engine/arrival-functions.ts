@@ -1,4 +1,4 @@
-/** The function of the engine for clients that wait for elements, as with BLPOP. */
+/** The functions of the engine for clients that wait for elements, as with BLPOP. */
 export interface ArrivalFunctions {
   /**
    * Counts the lists and sorted sets that appear in the cell of a slot, which includes some other slots. The number
@@ -7,4 +7,8 @@ export interface ArrivalFunctions {
    * again when the number has changed.
    */
   arrivals(slot: number): number;
+  /** Returns the counter for arrivals at a key, which some other keys share. Overwrites the input window. */
+  findArrivalCounter(key: Uint8Array, database: number): number;
+  /** The number can wrap around. */
+  readArrivalCounter(counter: number): number;
 }

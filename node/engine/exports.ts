@@ -17,6 +17,8 @@ export interface EngineExports {
   markReady(): void;
   isReady(): number;
   arrivalsOf(slot: number): number;
+  findArrivalCounter(thread: number, bytes: number, database: number): number;
+  readArrivalCounter(counter: number): number;
   fixedBytes(reservedBytes: number, threads: number): number;
   inputAddress(thread: number): number;
   outputAddress(thread: number): number;

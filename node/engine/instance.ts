@@ -272,6 +272,15 @@ export class WasmEngine implements Engine {
     return this.#exports.arrivalsOf(slot) >>> 0;
   }
 
+  findArrivalCounter(key: Uint8Array, database: number): number {
+    this.input.set(key);
+    return this.#exports.findArrivalCounter(this.#thread, key.length, database);
+  }
+
+  readArrivalCounter(counter: number): number {
+    return this.#exports.readArrivalCounter(counter) >>> 0;
+  }
+
   shardNumbers(): readonly number[] {
     return this.#shards.shardNumbers();
   }

@@ -23,6 +23,14 @@ export class BlockedCommand implements WaitingClient {
     this.#owner = owner;
   }
 
+  get command(): Uint8Array {
+    return this.#owner.parkedCommand;
+  }
+
+  get database(): number {
+    return this.#client.database;
+  }
+
   /** An attempt also copies the input behind the command. */
   get commandBytes(): number {
     return this.#owner.heldBytes;

@@ -46,6 +46,7 @@ function waitBehindBatch(
   );
   const command: ParkedCommand = new ParkedCommand(context, {
     heldBytes: 0,
+    parkedCommand: new Uint8Array(0),
     retryParked: () => {
       nowMs += retry?.turnMs ?? 0;
       command.park(0, retry?.reason ?? ParkReason.Frozen);
@@ -78,6 +79,7 @@ describe('a write behind a slow batch', () => {
       { ...makeContext(clock.monotonicMs, isolated), time },
       {
         heldBytes: 0,
+        parkedCommand: new Uint8Array(0),
         retryParked: () => {
           hasRun = !time.isOver;
         },

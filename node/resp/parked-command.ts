@@ -19,6 +19,8 @@ const parkErrors: Readonly<Record<ShardReason, string>> = {
 export interface ParkedOwner {
   /** Bytes of the parked command, and of the input behind it. */
   readonly heldBytes: number;
+  /** The view is valid until the next input. */
+  readonly parkedCommand: Uint8Array;
   /** The shard may be available: execute the command again. */
   retryParked(): void;
   /** Another command takes the place of the parked one. Returns false if there is no room for it. */

@@ -360,6 +360,11 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.advance();
   }
 
+  get parkedCommand(): Uint8Array {
+    const isParked = !this.#closed && this.#runner.blocked === 'parked';
+    return isParked ? this.#held.firstCommand : new Uint8Array(0);
+  }
+
   replaceParked(command: Uint8Array): boolean {
     return this.#held.replaceCommand(command);
   }

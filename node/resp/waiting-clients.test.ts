@@ -20,6 +20,7 @@ function makeWaiters({ untilMs = Number.POSITIVE_INFINITY, isBusy = false } = {}
   const clients = ['a', 'b', 'c', 'short'].map((name) => {
     const client: WaitingClient = {
       ...{ slot: 0, seen: 0, untilMs, commandBytes: name === 'short' ? 20 : longRetryBytesMax },
+      ...{ command: new Uint8Array(0), database: 0 },
       retry: () => {
         events.push(name);
         waiting.wait(client);

@@ -1,19 +1,22 @@
 /**
  * Clients that wait until a list or a sorted set has elements, as with BLPOP. Their commands run again, in the order
- * in which they began to wait, when the engine has counted an arrival in the slots of their keys. The engine
+ * in which they began to wait, when the engine has counted an arrival for their keys. The engine
  * counts arrivals of all threads, and those that a leader replicates to this node.
  *
  * A client can also wait for a shard that another node leads, or whose leader changes. So each command also runs
  * again from time to time. Long commands take turns, because thousands of them would keep the thread busy.
  */
+
+import type { ArrivalFunctions } from '../engine/arrival-functions.ts';
 import { ArrivalWake } from '../engine/arrival-wake.ts';
 import type { Engine } from '../engine/types.ts';
 import type { ClientTime } from '../runtime/client-time.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
+import { AwaitedKeys, type AwaitingCommand } from './awaited-keys.ts';
 
-export interface WaitingClient {
+export interface WaitingClient extends AwaitingCommand {
   /** The slot of the keys. */
   readonly slot: number;
   /** Clients with the same name compete for the same elements. */
@@ -31,7 +34,7 @@ export interface WaitingClient {
 }
 
 export interface WaitingContext {
-  readonly engine: Pick<Engine, 'arrivals' | 'arena'>;
+  readonly engine: ArrivalFunctions & Pick<Engine, 'arena'>;
   readonly clock: Clock;
   readonly time: Pick<ClientTime, 'runLater'>;
   readonly statistics: Pick<ThreadStatistics, 'set'>;
@@ -44,6 +47,8 @@ export class WaitingClients {
    * connection has at most one entry, so their number is limited.
    */
   readonly #retryMs = new Map<WaitingClient, number>();
+  /** The keys of short commands, once their slot has had an arrival. */
+  readonly #keys = new Map<WaitingClient, AwaitedKeys>();
   /** Long commands that wait for their turn to run again, oldest first. */
   readonly #due = new Set<WaitingClient>();
   /** When the next one of them may run, monotonic milliseconds. */
@@ -69,6 +74,7 @@ export class WaitingClients {
 
   remove(who: WaitingClient): void {
     if (!this.#retryMs.delete(who)) return;
+    this.#keys.delete(who);
     this.#due.delete(who);
     this.#context.statistics.set('blockedClients', this.#retryMs.size);
     if (this.#retryMs.size > 0) return;
@@ -102,7 +108,7 @@ export class WaitingClients {
   }
 
   #check(): void {
-    const { clock, engine } = this.#context;
+    const { clock } = this.#context;
     const nowMs = clock.monotonicMs();
     const turnMs = this.#nextTurnMs;
     this.#retryDue(nowMs);
@@ -111,14 +117,22 @@ export class WaitingClients {
       if (nowMs >= who.untilMs) {
         // Its element can have arrived long ago. After a time-out, the next `XREAD $` would skip it.
         if (!this.#due.has(who)) who.end();
-      } else if (nowMs >= retryMs || engine.arrivals(who.slot) !== who.seen) {
-        const isShort = who.commandBytes <= serverLimits.waitingShortBytes;
-        if (isShort || this.#takeTurn(who, nowMs)) this.retry(who);
+      } else if (nowMs >= retryMs || this.#noticeArrival(who)) {
+        if (isShort(who) || this.#takeTurn(who, nowMs)) this.retry(who);
         else this.#due.add(who);
       }
     }
     if (this.#nextTurnMs !== turnMs) this.#awaitBacklog();
     if (this.#retryMs.size > 0) this.#wake.listen();
+  }
+
+  /** Returns whether the command must run again. */
+  #noticeArrival(who: WaitingClient): boolean {
+    const { engine } = this.#context;
+    if (engine.arrivals(who.slot) === who.seen) return false;
+    if (this.#keys.get(who)?.mayHaveElements === false) return false;
+    if (isShort(who)) this.#keys.set(who, new AwaitedKeys(engine, who));
+    return true;
   }
 
   #awaitBacklog(): void {
@@ -144,3 +158,5 @@ export class WaitingClients {
     return true;
   }
 }
+
+const isShort = (who: WaitingClient): boolean => who.commandBytes <= serverLimits.waitingShortBytes;

@@ -67,8 +67,11 @@ export const CELL_COUNTERS_STRIDE: usize = 32;
 /** Keys of each database. Behind them, a word for each cell counts arrivals (twin/cell.ts). */
 export const DATABASE_COUNTERS: usize = CELL_COUNTERS + CELL_COUNT * CELL_COUNTERS_STRIDE;
 export const ARRIVALS: usize = DATABASE_COUNTERS + DATABASES * 8;
+/** Words that count the same arrivals by the hashes of their keys. A power of two. */
+export const KEY_ARRIVAL_COUNTERS: u32 = 4096;
+export const KEY_ARRIVALS: usize = ARRIVALS + CELL_COUNT * 4;
 /** Sequences of removals (twin/removal-marks.ts): one for each cell, and many for each numbered database. */
-export const CELL_REMOVALS: usize = ARRIVALS + CELL_COUNT * 4;
+export const CELL_REMOVALS: usize = KEY_ARRIVALS + <usize>KEY_ARRIVAL_COUNTERS * 4;
 export const REMOVAL_MARKS: usize = CELL_REMOVALS + CELL_COUNT * 8;
 export const RINGS: usize = REMOVAL_MARKS + (DATABASES - 1) * REMOVAL_MARKS_OF_DATABASE * 8;
 export const RING_ENTRY_BYTES: usize = 24;

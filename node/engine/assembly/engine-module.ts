@@ -48,7 +48,8 @@ import {
 } from './memory/allocator';
 import { CONNECTION_BYTES } from './memory/classes';
 import { makeCrc64Tables } from './memory/crc64';
-import { makeCrcTables } from './memory/hash';
+import { hashKey, makeCrcTables } from './memory/hash';
+import { lengthInDatabase } from './memory/key-length';
 import { makeHeap, mapBytes, mayPassBudget } from './memory/runs';
 import { executeOperations } from './typed-operations';
 import { loadAhead as loadChunksAhead } from './resp/ahead';
@@ -61,7 +62,7 @@ import { clearSlice } from './clear-shard';
 import { compactHeap } from './compact';
 import { scanShard } from './scan-shard';
 import { sweepReports, sweepShard } from './sweep';
-import { arrivalsIn, cellAt, cellOfSlot, divideCells, dropSides, makeSides, shardOfSlot } from './twin/cell';
+import { arrivalCounterOf, arrivalsAt, arrivalsIn, cellAt, cellOfSlot, divideCells, dropSides, makeSides, shardOfSlot } from './twin/cell';
 import { changedKeysLayoutHolds } from './twin/changed-keys';
 import { setEventMode } from './twin/key-events';
 import { dropBlob } from './twin/record';
@@ -370,6 +371,13 @@ export function shardNumberOfSlot(slot: u32): u32 {
 }
 export function arrivalsOf(slot: u32): u32 {
   return arrivalsIn(cellOfSlot(slot));
+}
+/** The key is in the input window. */
+export function findArrivalCounter(id: u32, bytes: u32, database: u32): u32 {
+  return arrivalCounterOf(hashKey(inputWindow(threadAt(id)), lengthInDatabase(bytes, database)));
+}
+export function readArrivalCounter(counter: u32): u32 {
+  return arrivalsAt(counter);
 }
 export function firstCellOfShard(shard: u32): u32 {
   return shardAt(shard).firstCell;

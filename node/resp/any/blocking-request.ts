@@ -108,6 +108,10 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     return this.#options.memory.command;
   }
 
+  get command(): Uint8Array {
+    return this.commands;
+  }
+
   get commandBytes(): number {
     return this.commands.length;
   }

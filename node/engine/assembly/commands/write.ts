@@ -64,7 +64,7 @@ export function storeRecord(
   const admitted = (must || admitOrdinary(shard, before, record)) && admitFormat(thread, record);
   const arrives = isCollection(record) && appears(thread, before, record);
   if (admitted && changeReference(thread, shard, cell, hash, before, record, sequence, must, slot)) {
-    if (arrives) countArrival(cell);
+    if (arrives) countArrival(cell, hash);
     if (before != 0 && isLarge(before)) leaveHead(thread, shard, cell, before, record, sequence);
     return true;
   }

@@ -54,6 +54,7 @@ import {
 import { failNotAnInteger } from '../commands/increments';
 import { argumentAt, argumentLength, isLongOption, optionAt } from '../commands/names';
 import { replyInteger, replyOk, replyText } from '../resp/write-reply';
+import { hashKey } from '../memory/hash';
 import { Cell, countArrival, shardOfCell } from '../twin/cell';
 import { TYPE_STREAM } from '../twin/record-type';
 import {
@@ -209,7 +210,7 @@ function destroyGroup(thread: Thread, target: Target, cell: Cell, group: Group):
     const stored = endDraft(thread, target);
     if (stored != PROCEED) return stored;
     // Clients that wait for entries of this group get an error.
-    countArrival(cell);
+    countArrival(cell, hashKey(argumentAt(thread, 2), argumentLength(thread, 2)));
   }
   replyInteger(thread, exists ? 1 : 0);
   return PROCEED;

@@ -285,7 +285,7 @@ function applyEffect(
       if (!isPatchOf(thread, patch, valueBytes, type, before)) return DIVERGED;
       const record = recordOfPatch(thread, from, length, before, valueBytes, there, expiryMs, must);
       if (record == 0 || !storeEffect(thread, shard, cell, hash, slot, record, version, must)) return OUT_OF_MEMORY;
-      if (isStreamType(type)) countArrival(cell);
+      if (isStreamType(type)) countArrival(cell, hash);
     }
     thread.fillBytes = valueBytes - there;
     return <i32>(header + keyBytes + there);
@@ -297,7 +297,7 @@ function applyEffect(
       ? putEffect(thread, shard, cell, hash, slot, from, length, valueBytes, there, expiryMs, version, head, must)
       : true;
     if (!stored) return OUT_OF_MEMORY;
-    if (isAwaited(type) && (before == 0 || isStreamType(type))) countArrival(cell);
+    if (isAwaited(type) && (before == 0 || isStreamType(type))) countArrival(cell, hash);
     thread.fillBytes = valueBytes - there;
     return <i32>(header + keyBytes + there);
   }

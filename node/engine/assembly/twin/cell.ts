@@ -19,6 +19,8 @@ import {
   CELL_STRIDE,
   CELLS,
   DATABASE_COUNTERS,
+  KEY_ARRIVAL_COUNTERS,
+  KEY_ARRIVALS,
   Thread,
 } from '../arena-layout';
 import { slotOf } from '../memory/hash';
@@ -89,11 +91,18 @@ export function countersOf(cell: Cell): CellCounters {
  * Counts a list or a sorted set that appears. Clients that wait for elements then run their commands again
  * (collections/blocking.ts). Their threads wait on a word that rises with each arrival (arrival-wake.ts).
  */
-export function countArrival(cell: Cell): void {
+export function countArrival(cell: Cell, hash: u64): void {
+  atomic.add<u32>(KEY_ARRIVALS + (<usize>arrivalCounterOf(hash) << 2), 1);
   atomic.add<u32>(ARRIVALS + (<usize>idOfCell(cell) << 2), 1);
   if (atomic.load<u32>(SHARED_ARRIVAL_WAITERS) == 0) return;
   atomic.add<u32>(SHARED_ARRIVAL_EVENT, 1);
   atomic.notify(SHARED_ARRIVAL_EVENT, -1);
+}
+export function arrivalCounterOf(hash: u64): u32 {
+  return <u32>hash & (KEY_ARRIVAL_COUNTERS - 1);
+}
+export function arrivalsAt(counter: u32): u32 {
+  return atomic.load<u32>(KEY_ARRIVALS + (<usize>counter << 2));
 }
 export function arrivalsIn(cell: Cell): u32 {
   return atomic.load<u32>(ARRIVALS + (<usize>idOfCell(cell) << 2));
