@@ -352,6 +352,8 @@ export class RespServer {
     };
     this.#tls.accept(socket, {
       onAccepted: (accepted) => this.#open(accepted, entrance, newcomer),
+      // Pools open connections in advance. They have the same bounds as on a port without TLS.
+      onSilent: (plain) => this.#open(plain, entrance, newcomer),
       onPlain: (plain) => {
         freePlace();
         this.#refuse(plain, 'ERR this port requires TLS: use rediss:// or the option --tls');

@@ -1,5 +1,6 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { connect as connectPlain } from 'node:net';
+import { connect as connectPlain, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
@@ -40,6 +41,17 @@ async function subjectAt(port: number): Promise<unknown> {
   const { subject } = socket.getPeerCertificate();
   socket.destroy();
   return subject.CN;
+}
+
+/** Connects without sending anything, and lets the time for the handshake expire. */
+async function connectSilently(port: number): Promise<RawClient> {
+  const accepted = Promise.withResolvers<unknown>();
+  subscribe('net.server.socket', accepted.resolve);
+  const client = await RawClient.connect(port);
+  const { socket } = (await accepted.promise) as { socket: Socket };
+  unsubscribe('net.server.socket', accepted.resolve);
+  await once(socket.setTimeout(1), 'timeout');
+  return client;
 }
 
 describe('TLS of the Redis protocol', () => {
@@ -86,6 +98,17 @@ describe('TLS of the Redis protocol', () => {
     await using later = await RawClient.connect(served.port);
     expect(await later.command('PING').rest()).to.match(/^-ERR this port requires TLS/);
     await client.expect(['STRLEN', 'long'], ':200000\r\n');
+  });
+
+  it('keeps a silent connection only if it accepts plain ones', async () => {
+    await using served = await serveResp({ certificates: { ...certificates, acceptsPlain: true } });
+    await using client = await connectSilently(served.port);
+    served.servers[0]?.setCertificates(certificates);
+    await client.expect(['SET', 'long', 'x'.repeat(200_000)], '+OK\r\n');
+    client.command('STRLEN', 'long').socket.end();
+    expect(await client.rest()).to.equal(':200000\r\n');
+    await using later = await connectSilently(served.port);
+    expect(await later.rest()).to.equal('');
   });
 
   it('ends the connection of a client with TLS, if the port has none', async () => {

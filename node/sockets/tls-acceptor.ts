@@ -34,6 +34,8 @@ export interface TlsListener {
   readonly onAccepted: (socket: Socket) => void;
   /** The client does not begin with TLS, but must. The caller closes the socket. */
   readonly onPlain: (socket: Socket) => void;
+  /** The client may do without TLS, and has sent nothing in the time for a handshake. Undefined: the connection fails. */
+  readonly onSilent?: (socket: Socket) => void;
   /** The connection has ended before it was secure. */
   readonly onFailure: () => void;
 }
@@ -103,10 +105,14 @@ export class TlsAcceptor {
       this.#pending.delete(name);
       listener.onFailure();
     });
-    socket.setTimeout(limits.handshakeMs, () => {
-      if (this.#pending.has(name)) socket.destroy();
-    });
-    socket.once('readable', () => {
+    this.#awaitFirstBytes(pending, name);
+  }
+
+  #awaitFirstBytes(pending: Pending, name: string): void {
+    const { socket, listener } = pending;
+    let isSilent = true;
+    const readFirst = (): void => {
+      isSilent = false;
       const first = socket.read() as Buffer | null;
       if (first === null) {
         // A probe that only checks whether the port is open.
@@ -119,6 +125,15 @@ export class TlsAcceptor {
         if (this.#certificates.acceptsPlain === true) listener.onAccepted(socket);
         else listener.onPlain(socket);
       }
+    };
+    socket.once('readable', readFirst);
+    socket.setTimeout(limits.handshakeMs, () => {
+      if (!this.#pending.has(name)) return;
+      if (isSilent && this.#certificates.acceptsPlain === true && listener.onSilent !== undefined) {
+        this.#pending.delete(name);
+        socket.allowHalfOpen = pending.allowHalfOpen;
+        listener.onSilent(socket.off('readable', readFirst));
+      } else socket.destroy();
     });
   }
 
