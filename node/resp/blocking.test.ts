@@ -98,6 +98,22 @@ for (const [name, serve] of Object.entries(servers)) {
         await first.expect(['PING'], '+PONG\r\n');
       }));
 
+    it('skip no entry of a stream that was empty at XREAD with +', () =>
+      withClients(async (first, _, other) => {
+        for (const [oldest, newest] of [
+          ['1-0', '2-0'],
+          ['3-0', '4-0'],
+        ]) {
+          first.command('XREAD', 'COUNT', '1', 'BLOCK', '0', 'STREAMS', '{k}1', '{k}2', '$', '+');
+          await untilBlocked(other, 1);
+          other.command('XADD', '{k}2', `${oldest}`, 'f', 'v');
+          other.command('XADD', '{k}2', `${newest}`, 'f', 'v');
+          expect([await readReply(other), await readReply(other)]).to.deep.equal([oldest, newest]);
+          expect(await readReply(first)).to.deep.equal([['{k}2', [[oldest, ['f', 'v']]]]]);
+          await other.expect(['XTRIM', '{k}2', 'MAXLEN', '0'], ':2\r\n');
+        }
+      }));
+
     it('take nothing for clients that have gone', () =>
       withClients(async (first, _, other) => {
         first.command('BLPOP', 'k', '0');

@@ -46,6 +46,8 @@ export class Client {
   publishes = false;
   /** The command that waits for elements. */
   waiting: WaitingClient | undefined;
+  /** Ends WAIT early, with an error or as its time-out does. Undefined: the client is not in WAIT. */
+  endReplicaWait: ((error: string | undefined) => void) | undefined;
   /** Undefined: the client has never subscribed to anything. */
   subscriptions: ClientSubscriptions | undefined;
   /** Undefined: the client gets no messages about changed keys. */

@@ -36,8 +36,9 @@ export async function answerQuestion(
       continue;
     }
     if (kind === 'unblock') {
-      const { waiting: who } = connection.client;
-      if (who === undefined || !waiting.unblock(who, question.error)) continue;
+      const { waiting: who, endReplicaWait } = connection.client;
+      if (endReplicaWait !== undefined) endReplicaWait(question.error);
+      else if (who === undefined || !(await waiting.unblock(who, question.error))) continue;
     }
     ids.push(connection.client.id);
     if (kind === 'pause') {

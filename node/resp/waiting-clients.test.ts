@@ -35,6 +35,8 @@ function makeWaiters({ untilMs = Number.POSITIVE_INFINITY, isBusy = false } = {}
   });
   return {
     clients,
+    waiting,
+    events,
     expectRounds: async (...rounds: readonly string[]): Promise<void> => {
       for (const round of rounds) {
         events.length = 0;
@@ -48,6 +50,37 @@ function makeWaiters({ untilMs = Number.POSITIVE_INFINITY, isBusy = false } = {}
     },
   };
 }
+
+describe('CLIENT UNBLOCK during an attempt', () => {
+  const beginAttempt = ({ clients, waiting }: ReturnType<typeof makeWaiters>): WaitingClient => {
+    const client = clients[0] ?? expect.fail('no client');
+    client.retry = () => {};
+    waiting.retry(client);
+    return client;
+  };
+
+  it('ends the waiting once, after the attempt has found nothing', async () => {
+    using waiters = makeWaiters();
+    const { waiting, events } = waiters;
+    const client = beginAttempt(waiters);
+    const results = [waiting.unblock(client, undefined), waiting.unblock(client, undefined)];
+    waiting.wait(client);
+    expect(events).to.deep.equal([]);
+    expect(await Promise.all(results)).to.deep.equal([true, false]);
+    expect(events).to.deep.equal(['end a']);
+  });
+
+  it('ends neither a command that has found an element, nor the next one', async () => {
+    using waiters = makeWaiters();
+    const { waiting, events } = waiters;
+    const client = beginAttempt(waiters);
+    const result = waiting.unblock(client, undefined);
+    waiting.remove(client);
+    waiting.wait(client);
+    expect(await result).to.equal(false);
+    expect(events).to.deep.equal([]);
+  });
+});
 
 describe('long commands that wait for elements', () => {
   it('take turns, and delay no short ones', async () => {

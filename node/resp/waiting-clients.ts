@@ -40,6 +40,11 @@ export interface WaitingContext {
   readonly statistics: Pick<ThreadStatistics, 'set'>;
 }
 
+interface UnblockRequest {
+  readonly error: string | undefined;
+  readonly resolve: (isUnblocked: boolean) => void;
+}
+
 export class WaitingClients {
   readonly #context: WaitingContext;
   /**
@@ -55,6 +60,8 @@ export class WaitingClients {
   #nextTurnMs = Number.NEGATIVE_INFINITY;
   /** Their last attempts can still wait for the thread. More of them would pile up in front of other clients. */
   #hasBacklog = false;
+  /** Requests that wait for the end of an attempt, at most one for each entry of `#retryMs`. */
+  readonly #unblocks = new Map<WaitingClient, UnblockRequest>();
   #timer: NodeJS.Timeout | undefined;
   readonly #wake: ArrivalWake;
 
@@ -70,12 +77,16 @@ export class WaitingClients {
     this.#timer ??= setInterval(() => this.#check(), serverLimits.elementCheckMs).unref();
     this.#wake.listen();
     statistics.set('blockedClients', this.#retryMs.size);
+    // Not in this call, because the connection has not stored the command yet.
+    if (this.#unblocks.has(who)) queueMicrotask(() => this.#finishUnblock(who));
   }
 
   remove(who: WaitingClient): void {
     if (!this.#retryMs.delete(who)) return;
     this.#keys.delete(who);
     this.#due.delete(who);
+    this.#unblocks.get(who)?.resolve(false);
+    this.#unblocks.delete(who);
     this.#context.statistics.set('blockedClients', this.#retryMs.size);
     if (this.#retryMs.size > 0) return;
     clearInterval(this.#timer);
@@ -87,11 +98,24 @@ export class WaitingClients {
     return who !== undefined && Number.isFinite(this.#retryMs.get(who));
   }
 
-  /** Ends the waiting of a client early. Returns false if its command runs at the moment. */
-  unblock(who: WaitingClient, error: string | undefined): boolean {
-    if (!this.isAsleep(who)) return false;
-    who.end(error);
-    return true;
+  /**
+   * Ends the waiting of a client early. A running attempt ends first, because it can have taken elements.
+   * Resolves with false if something else ends the waiting, such as these elements or an earlier request.
+   */
+  unblock(who: WaitingClient, error: string | undefined): Promise<boolean> {
+    if (!this.#retryMs.has(who) || this.#unblocks.has(who)) return Promise.resolve(false);
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    this.#unblocks.set(who, { error, resolve });
+    this.#finishUnblock(who);
+    return promise;
+  }
+
+  #finishUnblock(who: WaitingClient): void {
+    const request = this.#unblocks.get(who);
+    if (request === undefined || !this.isAsleep(who)) return;
+    this.#unblocks.delete(who);
+    who.end(request.error);
+    request.resolve(true);
   }
 
   /** Returns the client that has waited longest for a queue. */

@@ -9,7 +9,7 @@ export function describeConnection(connection: Caller, nowMs: number): string {
   const seconds = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
   const { channel, pattern, shard } = client.subscriptions?.names ?? {};
   const listens = client.subscriptions?.isEmpty === false;
-  const waits = client.waiting !== undefined;
+  const waits = client.waiting !== undefined || client.endReplicaWait !== undefined;
   const { tracking } = client;
   const tracks =
     tracking === undefined

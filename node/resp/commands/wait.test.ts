@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { readReply, withClient } from '../../server/testing/expect-replies.ts';
+import { readReply, runCommand, withClient } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { ownTopology } from '../../server/testing/serve-resp.ts';
 import { ShardCaller } from '../any/shard-caller.ts';
@@ -40,6 +40,22 @@ describe('WAIT', () => {
       const words = ['WAIT', '1', '1'].map((text) => Buffer.from(text));
       await wait.run({ arguments: words, connection, services, reply: new Reply(2) });
       expect(getEventListeners(connection.client.closedSignal, 'abort')).to.deep.equal([]);
+    }));
+
+  it('ends with CLIENT UNBLOCK', () =>
+    withClient(async (client, { port }) => {
+      await using other = await RawClient.connect(port);
+      const id = String(await runCommand(other, 'CLIENT', 'ID'));
+      const list = async () => String(await runCommand(client, 'CLIENT', 'LIST', 'ID', id));
+      for (const [reason, reply] of Object.entries({ TIMEOUT: /^:0$/, ERROR: /^-UNBLOCKED / })) {
+        other.command('WAIT', '5', '0');
+        while (!(await list()).includes(' cmd=wait '));
+        expect(await list()).to.include(' flags=b ');
+        await client.expect(['CLIENT', 'UNBLOCK', id, reason], ':1\r\n');
+        expect(await other.line()).to.match(reply);
+        await client.expect(['CLIENT', 'UNBLOCK', id], ':0\r\n');
+        await runCommand(other, 'CLIENT', 'ID');
+      }
     }));
 
   it('ends when its client has gone', () =>

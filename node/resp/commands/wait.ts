@@ -1,5 +1,6 @@
 import { findShard } from '@r-db/proto/slot-ranges.ts';
 import { ledShards } from '../../runtime/led-shards.ts';
+import type { Client } from '../client-state.ts';
 import type { Services, TopologySource } from '../resp-context.ts';
 import { parseInteger, type ServerCommand } from './command.ts';
 
@@ -29,13 +30,13 @@ export const wait: ServerCommand = {
     const count = (): number => replicasOf(services, client.writtenShards);
     if (client.hasLeft || count() >= wanted) return reply.integer(count());
     client.isDelayed = true;
-    await until(() => count() >= wanted, {
+    const error = await until(() => count() >= wanted, {
       topology: services.topology,
       timeoutMs: Math.min(timeoutMs === 0 ? forEver : timeoutMs, forEver),
-      signal: client.closedSignal,
+      client,
     });
     client.isDelayed = false;
-    return reply.integer(count());
+    return error === undefined ? reply.integer(count()) : reply.error(error);
   },
 };
 
@@ -49,27 +50,32 @@ function replicasOf({ engine, topology }: Services, written: readonly number[]):
   return counts.length === 0 ? 0 : Math.max(0, Math.min(...counts));
 }
 
+/** Resolves with the error of CLIENT UNBLOCK, if there is one. */
 async function until(
   test: () => boolean,
   {
     topology,
     timeoutMs,
-    signal,
+    client,
   }: {
     readonly topology: TopologySource;
     readonly timeoutMs: number;
-    readonly signal: AbortSignal;
+    readonly client: Client;
   },
-): Promise<void> {
-  const done = Promise.withResolvers<void>();
+): Promise<string | undefined> {
+  const done = Promise.withResolvers<string | undefined>();
+  const signal = client.closedSignal;
   const unsubscribe = topology.subscribe(() => {
-    if (test()) done.resolve();
+    if (test()) done.resolve(undefined);
   });
-  const timer = setTimeout(done.resolve, timeoutMs);
-  const onAbort = (): void => done.resolve();
+  const timer = setTimeout(() => done.resolve(undefined), timeoutMs);
+  const onAbort = (): void => done.resolve(undefined);
   signal.addEventListener('abort', onAbort);
-  await done.promise;
+  client.endReplicaWait = done.resolve;
+  const error = await done.promise;
+  client.endReplicaWait = undefined;
   signal.removeEventListener('abort', onAbort);
   clearTimeout(timer);
   unsubscribe();
+  return error;
 }

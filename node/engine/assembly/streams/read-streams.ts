@@ -225,6 +225,10 @@ function findKnownId(thread: Thread, index: u32, id: StreamId): bool {
   return true;
 }
 
+function isRelativeId(thread: Thread, index: u32): bool {
+  return isLetter(thread, index, DOLLAR) || isLetter(thread, index, PLUS);
+}
+
 /** Appends the streams that have new entries. */
 function replyStreams(thread: Thread, shard: Shard, side: Side, served: u32): void {
   const options = readOptionsOf(thread);
@@ -247,7 +251,7 @@ function replyStreams(thread: Thread, shard: Shard, side: Side, served: u32): vo
 
 /**
  * Writes the command behind the output that JavaScript runs from now on while the client waits. It has a second BLOCK, which
- * marks that the client waits. The current last ID replaces `$`, which would have another meaning later.
+ * marks that the client waits. IDs replace `$` and `+`, which would have another meaning later.
  */
 function replaceCommand(thread: Thread, shard: Shard, side: Side): i32 {
   const options = readOptionsOf(thread);
@@ -256,7 +260,7 @@ function replaceCommand(thread: Thread, shard: Shard, side: Side): i32 {
   let hasNewest = false;
   let bytes: u64 = 64;
   for (let index: u32 = 0; index < thread.argc; index++) {
-    if (index >= ids && isLetter(thread, index, DOLLAR)) hasNewest = true;
+    if (index >= ids && isRelativeId(thread, index)) hasNewest = true;
     bytes += keyBytesOf(argumentLength(thread, index)) + ID_TEXT_BYTES + 32;
   }
   if (thread.out + bytes > thread.outLimit) {
@@ -269,8 +273,9 @@ function replaceCommand(thread: Thread, shard: Shard, side: Side): i32 {
   let at = thread.out;
   at += writeArrayHeader(at, thread.argc + (isMarked ? 2 : 0));
   for (let index: u32 = 0; index < thread.argc; index++) {
-    if (index >= ids && isLetter(thread, index, DOLLAR)) {
+    if (index >= ids && isRelativeId(thread, index)) {
       openStream(thread, shard, side, index - options.streams);
+      openCursor(cursorOf(thread), targetOf(thread));
       findKnownId(thread, index, id);
       at += writeBulk(at, text, writeId(text, id.ms, id.seq));
     } else {
