@@ -11,7 +11,7 @@ export interface ProcessMemory {
 
 export function observeProcessMemory(limitBytes: number): ProcessMemory {
   let residentBytes = 0;
-  let collect: (() => void) | undefined;
+  let collect: NodeJS.GCFunction | undefined;
   return {
     freeBytes: () => {
       try {
@@ -24,13 +24,13 @@ export function observeProcessMemory(limitBytes: number): ProcessMemory {
     collectGarbage: () => {
       collect ??= exposeCollector();
       collect();
-      // V8 frees buffers in the background. The next collection waits for that.
-      collect();
+      // V8 frees buffers in the background. The next collection waits for that, and a minor one is much shorter.
+      collect({ type: 'minor' });
     },
   };
 }
 
-function exposeCollector(): () => void {
+function exposeCollector(): NodeJS.GCFunction {
   setFlagsFromString('--expose-gc');
-  return runInNewContext('gc') as () => void;
+  return runInNewContext('gc') as NodeJS.GCFunction;
 }

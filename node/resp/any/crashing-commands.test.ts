@@ -18,7 +18,7 @@ function makeRouter(options: object): RequestRouter {
   const engine = { shardOfSlot: () => 0, serving: () => ({ role: 'elsewhere' }) };
   return new RequestRouter({
     services: { engine, clock, settings: () => ({ promiseMilliseconds: 1_000 }) },
-    spare: { prepareCopy: () => {} },
+    spare: { prepareCopy: () => {}, makeReadCheck: () => () => true },
     statistics: { add: () => {}, set: () => {} },
     ...{ leaderOf: () => 'leader', replyBytesMax: 1_000, random: () => {}, ...options },
   } as unknown as RouterOptions);

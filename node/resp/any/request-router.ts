@@ -27,7 +27,7 @@ import { forwardingLimits } from './limits.ts';
 import { mustAwaitBacklog } from './peer-backlog.ts';
 import { ReceiverCounts } from './receiver-counts.ts';
 import { ReplyRoom } from './reply-room.ts';
-import { lostTwice, mayCrash, outOfMemory } from './request-errors.ts';
+import { lostTwice, mayCrash, outOfMemory, repliesLost } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
 import type { SpareMemory } from './spare-memory.ts';
@@ -241,13 +241,15 @@ export class RequestRouter implements Forwarding {
     const waiting = this.#waiting.splice(0, forwardingLimits.forwardRetriesMax);
     if (this.#waiting.length > 0) this.#startTimer();
     const nowMs = this.services.clock.monotonicMs();
+    const fits = this.#options.spare.makeReadCheck();
     for (const routed of waiting) {
       // Nobody expects the effect of this command any more, and later ones can have replaced it.
       if (routed.isGone) this.#end(routed, nothing);
       else if (this.#isOutdated(routed)) this.#giveUp(routed);
       else if (routed.replyBytes > 0 && !this.#room.beginAttempt(routed, nowMs)) {
         this.#retry(routed);
-      } else if (routed.kept === undefined) this.#route(routed);
+      } else if (routed.isRead && !fits(routed.replyBytes)) this.#retry(routed);
+      else if (routed.kept === undefined) this.#route(routed);
       else this.#end(routed, Buffer.from(routed.kept));
     }
   }
@@ -457,7 +459,9 @@ export class RequestRouter implements Forwarding {
     const isRead = !routed.request.writes;
     if (this.#options.spare.canGrow({ bytes, missingBytes, isRead })) return true;
     sent?.delete(number);
-    this.#awaitRoom(routed, bytes);
+    // The leader keeps no long answer. If no key has changed, it would run the commands again, including PUBLISH.
+    if (isRead) this.#awaitRoom(routed, bytes);
+    else this.#fail(routed, repliesLost);
     return false;
   }
 

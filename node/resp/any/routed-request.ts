@@ -85,11 +85,15 @@ export class RoutedRequest implements ForwardedRequest, Requester {
     return this.request.isGone;
   }
 
+  /** Whether the commands only read keys. */
+  get isRead(): boolean {
+    const { writes, isFlush = false, node } = this.request;
+    return !writes && !isFlush && node === undefined;
+  }
+
   /** The error if the commands may have run. Reads have changed nothing, so the client can repeat them. */
   get unknownOutcome(): Buffer {
-    const { writes, isFlush = false, node } = this.request;
-    const isRead = !writes && !isFlush && node === undefined;
-    if (isRead) return this.replyBytes > 0 ? noRoomForReplies : readLost;
+    if (this.isRead) return this.replyBytes > 0 ? noRoomForReplies : readLost;
     return this.replyBytes > 0 ? repliesLost : unknownOutcome;
   }
 

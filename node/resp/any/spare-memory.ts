@@ -41,6 +41,20 @@ export class SpareMemory {
     return this.#makeRoom(missingBytes + replyCopies * copiedBytes, { isUrgent: !isRead });
   }
 
+  /**
+   * Returns a check whether waiting reads with replies of a known length should run again now. Otherwise their leaders
+   * would send them in vain. It remembers refusals, because hundreds of measurements would take milliseconds.
+   */
+  makeReadCheck(): (bytes: number) => boolean {
+    let refusedBytes = Number.POSITIVE_INFINITY;
+    return (bytes) => {
+      if (bytes >= refusedBytes) return false;
+      if (this.canGrow({ bytes, missingBytes: bytes, isRead: true })) return true;
+      refusedBytes = bytes;
+      return false;
+    };
+  }
+
   /** Frees the garbage of earlier copies, if another copy of so many bytes needs its memory. */
   prepareCopy(bytes: number): void {
     if (bytes > borrowingReplyBytes) this.#makeRoom(bytes + garbageBytesMin, { isUrgent: false });

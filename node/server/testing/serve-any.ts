@@ -182,7 +182,12 @@ class Link implements RequestConnection {
       (to) => writeAnswer(to, ...message),
       (from) => {
         const { number, answer } = readAnswer(from);
-        if (this.other !== undefined) this.#receiver()?.onAnswer(this.other, number, answer);
+        const receiver = this.#receiver();
+        if (this.other === undefined || receiver === undefined) return;
+        const bytes = answer.replies.length;
+        if (receiver.keepsAnswer(this.other, { number, bytes, missingBytes: bytes })) {
+          receiver.onAnswer(this.other, number, answer);
+        }
       },
     );
   }
