@@ -74,7 +74,7 @@ export const limits = {
    */
   followerFreeBytesMin: 8 * mebibyte,
   followerFreeBytesAgain: 8.25 * mebibyte,
-  /** Batches up to this size are always sent and accepted, because most of them delete data. */
+  /** Batches up to this size are always sent, and complete copies accept them, because most of them delete data. */
   smallBatchBytes: mebibyte,
   /**
    * Bytes that every follower has in reserve for longer batches (`heapReserveParts` of the engine).

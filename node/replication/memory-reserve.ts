@@ -52,11 +52,13 @@ export class MemoryReserve {
   }
 
   /**
-   * Returns whether entries of this size can be accepted. Small batches are always accepted: while
-   * a follower is full, leaders only send deletions, shorter values and bounded bookkeeping.
+   * Returns whether entries of this size can be accepted. A complete copy accepts all small batches: while
+   * a member is full, leaders only send deletions, shorter values and bounded bookkeeping.
+   * They reject no writes for a replica that receives a snapshot, so its partial copy would grow without bound.
    */
-  fits(bytes: number): boolean {
-    return bytes <= limits.smallBatchBytes || this.#hasRoom(bytes, limits.entriesBeyondBudget);
+  fits(bytes: number, isPartial = false): boolean {
+    if (bytes <= limits.smallBatchBytes && !isPartial) return true;
+    return this.#hasRoom(bytes, limits.entriesBeyondBudget);
   }
 
   /** Returns whether a part of a snapshot can be installed. */

@@ -199,7 +199,7 @@ export const limits = {
    */
   messageBytesMax: 256 * 1024,
   /**
-   * Refusals in a row after which a snapshot whose entries find no memory starts again. Fewer: other shards
+   * Refusals in a row after which a full replica outside the in-sync set gets a new snapshot. Fewer: other shards
    * have no time to make room. More: the replica catches up later.
    */
   snapshotRefusalsMax: 8,

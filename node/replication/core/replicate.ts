@@ -28,11 +28,11 @@ import { type LogEntry, samePosition } from './position.ts';
 import type { Log } from './replica-log.ts';
 import type { MessageBody } from './replica-messages.ts';
 import {
-  abandonBlockedSnapshot,
   dropRefusedCut,
   handleSnapshotProgress,
   notBegun,
   releaseCopy,
+  restartBlockedCatchUp,
   sendSnapshot,
 } from './snapshot-sender.ts';
 import { emitApplied } from './split.ts';
@@ -108,7 +108,7 @@ function updateProgress(state: State, progress: Progress, body: Acknowledgement)
     if (dropRefusedCut(progress, body.snapshot?.refused, progress.resendAtMs)) {
       state.needsAllRules = true;
     }
-    abandonBlockedSnapshot(state, progress, body);
+    restartBlockedCatchUp(state, progress, body);
     return;
   }
   progress.outOfMemoryAnswers = 0;

@@ -312,6 +312,11 @@ export class ShardCore {
     return data.kind === 'present' && !data.used;
   }
 
+  /** Whether this replica has begun a snapshot and has not finished it. */
+  get isPartial(): boolean {
+    return !this.#state.complete;
+  }
+
   /** Whether this replica holds entries that it has not applied yet. */
   get hasPending(): boolean {
     return this.#state.log.hasPending;

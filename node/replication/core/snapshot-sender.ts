@@ -205,17 +205,19 @@ export function dropRefusedCut(
 }
 
 /**
- * Starts the snapshot again if the replica keeps refusing entries for lack of memory. The evictions and
+ * Starts a new snapshot if a replica that catches up keeps refusing entries for lack of memory. The evictions and
  * deletions that would make room come after these entries, so they can't reach it.
  */
-export function abandonBlockedSnapshot(
+export function restartBlockedCatchUp(
   state: State,
   progress: Progress,
   { snapshot }: Extract<MessageBody, { kind: 'acknowledgement' }>,
 ): void {
-  if (snapshot === undefined || snapshot.number !== progress.snapshot?.number) return;
+  // (rule: full-member-removed)
+  if (progress.isMember) return;
+  if (snapshot?.number !== progress.lastSnapshotNumber) return;
   // A refused part blocks no entry. Without any part, a new start would free nothing.
-  if (snapshot.refused !== undefined || snapshot.cuts === 0) return;
+  if (snapshot?.refused !== undefined || snapshot?.cuts === 0) return;
   if (progress.outOfMemoryAnswers < limits.snapshotRefusalsMax) return;
   progress.snapshot = notBegun;
   state.needsAllRules = true;
