@@ -14,7 +14,10 @@ describe('a request in frames of one byte', () => {
 
   /** Sends all but the last byte. Each frame is a view of a long buffer, as in Node.js. */
   async function beginRequest(state: 'pause' | 'resume') {
-    const stream = Object.assign(new Readable({ read: () => {} }), { close: () => {} });
+    const stream = Object.assign(new Readable({ read: () => {} }), {
+      close: () => {},
+      write: () => {},
+    });
     const decoder = new StreamDecoder(-1);
     const messages: Buffer[] = [];
     stream.on('data', (chunk) => messages.push(...decoder.write(chunk)));
@@ -26,7 +29,12 @@ describe('a request in frames of one byte', () => {
       sendStatus: () => {},
     } as never;
     const memory = new CallMemory({ bytesMax: 2 ** 20, monotonicMs: () => 0 });
-    boundCall(call, memory, { messageBytesMax: 2 ** 20, requestStream: false });
+    boundCall(call, memory, {
+      messageBytesMax: 2 ** 20,
+      requestStream: false,
+      responseStream: false,
+      closeConnection: () => {},
+    });
     const before = memory.bytes;
     stream[state]();
     await nextTurn();

@@ -26,15 +26,16 @@ import {
 import { limits } from '../sockets/limits.ts';
 import type { CallMemory } from './call-memory.ts';
 import { CallRefusal } from './call-refusal.ts';
+import { attachShare } from './held-calls.ts';
 import {
+  callStreamBytes,
   callWindowBytes,
   connectionWindowBytes,
   headersBytesMax,
-  retryAfterMs,
-  smallAnswerBytes,
 } from './limits.ts';
 import { RequestMemory } from './request-memory.ts';
-import { operationError, toStatus } from './status.ts';
+import { noRoomError, toStatus } from './status.ts';
+import { countAnswerBytes } from './unsent-answers.ts';
 
 type Call = Parameters<ServerInterceptor>[1];
 
@@ -43,6 +44,13 @@ interface CallInside extends Call {
   readonly metadata?: Metadata;
   /** It keeps views of the chunks of an incomplete message. */
   readonly decoder?: { readonly readPartialMessage: Buffer[]; readCompressFlag: Buffer };
+}
+
+interface CallShape {
+  readonly messageBytesMax: number;
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
+  readonly closeConnection: () => void;
 }
 
 /** Returns the private fields of a call. */
@@ -75,7 +83,7 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
 export function boundCall(
   call: Call,
   memory: CallMemory,
-  { messageBytesMax, requestStream }: { messageBytesMax: number; requestStream: boolean },
+  { messageBytesMax, requestStream, responseStream, closeConnection }: CallShape,
 ): CallRefusal {
   const { stream, metadata, decoder } = insideOf(call);
   const refusal = new CallRefusal(call, stream);
@@ -84,13 +92,17 @@ export function boundCall(
   // Frames from the first read of a connection are already there.
   const waitingBytes =
     stream.readableLength + waitingChunksOf(stream).length * limits.chunkObjectBytes;
-  const share = memory.openCall(bytesOf(metadata) + waitingBytes, {
+  const streamBytes = (Number(requestStream) + Number(responseStream)) * callStreamBytes;
+  const share = memory.openCall(bytesOf(metadata) + streamBytes + waitingBytes, {
     waitsForClient: () =>
       stream.writableLength > 0 ||
       (refusal.isRefused ? !refusal.waitsForAnswers : requests.isBegun),
     // A closed call can still wait until its client has read the last bytes.
-    cutOff: () =>
-      stream.closed ? stream.destroy() : stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM),
+    cutOff: () => {
+      if (stream.closed) stream.destroy();
+      else stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      watchUnsent();
+    },
   });
   // grpc-js keeps and unpacks all bytes that it gets, also those of a refused call.
   const decoders = stream.listeners('data');
@@ -101,7 +113,12 @@ export function boundCall(
     process.nextTick(() => refusal.refuseRest(noRoom));
     return refusal;
   }
-  stream.once('close', () => share.close());
+  attachShare(metadata, share);
+  const watchUnsent = countAnswerBytes(stream, share, closeConnection);
+  stream.once('close', () => {
+    share.close();
+    watchUnsent();
+  });
   // A client can fill its window while the call reads nothing, so chunks count from their arrival.
   stream.push = (chunk: Buffer | null) => {
     if (chunk === null || (!refusal.isRefused && share.reserve(chunk.length))) {
@@ -118,18 +135,15 @@ export function boundCall(
     if (requests.isBegun) compactLastChunk(decoder.readPartialMessage);
     else decoder.readPartialMessage.length = 0;
   });
+  // In a stream, a request is held until its answer is sent. Others are held until their call ends.
+  if (!requestStream) return refusal;
   const send = call.sendMessage.bind(call);
   call.sendMessage = (message, sent) => {
-    // In a stream, a request is held until its answer is sent. Others are held until their call ends.
-    const requestBytes = requestStream ? requests.removeOldest() : 0;
-    const before = stream.writableLength;
+    const requestBytes = requests.removeOldest();
     send(message, () => {
-      share.release(requestBytes + bytes);
+      share.release(requestBytes);
       sent();
     });
-    const bytes = Math.max(0, stream.writableLength - before);
-    if (bytes <= smallAnswerBytes) share.addBytes(bytes);
-    else if (!share.reserve(bytes)) share.cutOff();
   };
   return refusal;
 }
@@ -172,11 +186,7 @@ export function http2ServerOf(server: Server): Http2Server {
   throw new Error('grpc-js keeps its HTTP/2 servers elsewhere now: bound-calls.ts needs them');
 }
 
-const noRoom = toStatus(
-  operationError('OVERLOADED', 'the memory for gRPC calls is used up, try again later', {
-    retryAfterMs,
-  }),
-);
+const noRoom = toStatus(noRoomError);
 
 function bytesOf(metadata: Metadata): number {
   let bytes = 0;

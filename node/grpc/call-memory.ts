@@ -6,6 +6,7 @@
  * Without room, calls that wait for their client are cut off, those with the longest silence first.
  * If there are none, new messages are refused.
  */
+import { serverLimits } from '../runtime/limits.ts';
 import {
   callBytes,
   callBytesPerMsMin,
@@ -27,6 +28,8 @@ export interface CallMemoryOptions {
   readonly monotonicMs: () => number;
   /** Called for each call that was cut off. */
   readonly onCutOff?: () => void;
+  /** Called before values are copied into answers, with the bytes of the copies. */
+  readonly prepareCopy?: ((bytes: number) => void) | undefined;
 }
 
 export class CallMemory {
@@ -44,9 +47,18 @@ export class CallMemory {
     return this.#bytes;
   }
 
+  get bytesMax(): number {
+    return this.#options.bytesMax;
+  }
+
+  /** It can be negative. */
+  get freeBytes(): number {
+    return this.bytesMax - this.#bytes - this.#readBytes;
+  }
+
   /** False: no value should be read now, because the answer would have no room. */
   get hasRoom(): boolean {
-    return this.#bytes + this.#readBytes <= this.#options.bytesMax;
+    return this.freeBytes >= 0;
   }
 
   /**
@@ -55,6 +67,7 @@ export class CallMemory {
    */
   countRead(bytes: number): void {
     this.#readBytes += bytes;
+    this.#options.prepareCopy?.(serverLimits.messageCopies * bytes);
   }
 
   /**
@@ -111,7 +124,7 @@ export class CallMemory {
     return isRoom;
   }
 
-  /** Called by a share when its number of bytes changes. */
+  /** Called when the bytes of a share or of the decoded batches change. */
   countBytes(bytes: number): void {
     this.#bytes += bytes;
   }
@@ -137,6 +150,8 @@ export class CallShare {
   #bytes = 0;
   #lastActiveMs: number;
   #closed = false;
+  /** The open call, and each piece of work that needs its request. */
+  #holders = 1;
 
   constructor(memory: CallMemory, call: Cuttable) {
     this.#memory = memory;
@@ -176,6 +191,16 @@ export class CallShare {
     this.addBytes(-Math.min(bytes, this.#bytes));
   }
 
+  /** The bytes count even after `close`, until the returned function is called once. */
+  holdBytes(): () => void {
+    if (this.#holders++ === 0) this.#memory.countBytes(this.#bytes);
+    return () => this.#removeHolder();
+  }
+
+  #removeHolder(): void {
+    if (--this.#holders === 0) this.#memory.countBytes(-this.#bytes);
+  }
+
   cutOff(): void {
     this.close();
     this.#call.cutOff();
@@ -185,7 +210,7 @@ export class CallShare {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#memory.countBytes(-this.#bytes);
+    this.#removeHolder();
     this.#memory.removeCall(this);
   }
 }

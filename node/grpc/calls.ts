@@ -11,6 +11,7 @@ import {
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import type { WaitLimit } from './batch.ts';
 import type { Clock } from './grpc-context.ts';
+import { holdCall } from './held-calls.ts';
 import { serviceError, toServiceError } from './status.ts';
 
 /**
@@ -43,10 +44,12 @@ export function unaryHandler<Request, Response>(
   onFault: (fault: unknown) => void,
 ): handleUnaryCall<Request, Response> {
   return (call, callback: sendUnaryData<Response>) => {
-    handle(call).then(
-      (response) => callback(null, response),
-      (error: unknown) => callback(asServiceError(error, onFault)),
-    );
+    handle(call)
+      .finally(holdCall(call))
+      .then(
+        (response) => callback(null, response),
+        (error: unknown) => callback(asServiceError(error, onFault)),
+      );
   };
 }
 
@@ -80,21 +83,21 @@ interface Writable<Response> {
 /**
  * Writes a message and waits until it is sent. Returns false if the client has gone.
  * grpc-js would queue 16 messages of any size, but the memory for calls only counts the first.
+ * Only its encoded copy counts, so no closure or waiting function may keep `message`.
  */
-export async function writeMessage<Response>(
+export function writeMessage<Response>(
   call: Writable<Response>,
   message: Response,
 ): Promise<boolean> {
-  if (call.cancelled) return false;
-  await new Promise<void>((resolve) => {
-    const settle = (): void => {
-      for (const event of ['cancelled', 'close']) call.off(event, settle);
-      resolve();
-    };
-    for (const event of ['cancelled', 'close']) call.once(event, settle);
-    call.write(message, settle);
-  });
-  return !call.cancelled;
+  if (call.cancelled) return Promise.resolve(false);
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  const settle = (): void => {
+    for (const event of ['cancelled', 'close']) call.off(event, settle);
+    resolve(!call.cancelled);
+  };
+  for (const event of ['cancelled', 'close']) call.once(event, settle);
+  call.write(message, settle);
+  return promise;
 }
 
 function asServiceError(error: unknown, onFault: (fault: unknown) => void): Error {

@@ -15,6 +15,7 @@ import { listenForAbort } from './abort-listeners.ts';
 import { requireAdmin, requireUser } from './authorize.ts';
 import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
+import { holdCall } from './held-calls.ts';
 import { handOverBeginShare, handOverMsMax } from './limits.ts';
 import { moveReplica } from './move-replica.ts';
 import { notLeaderError } from './not-leader-error.ts';
@@ -28,7 +29,9 @@ export function clusterService(
   const { time } = context;
   return {
     topology: (call) => {
-      streamTopology(context, call).catch((error: unknown) => endWithError(call, error, onFault));
+      streamTopology(context, call)
+        .finally(holdCall(call))
+        .catch((error: unknown) => endWithError(call, error, onFault));
     },
     stats: unaryHandler(async (call) => {
       requireUser(context, call);
@@ -61,6 +64,11 @@ async function streamTopology(
   const wakeUp = (): void => wake();
   call.once('cancelled', wakeUp);
   const stopListening = listenForAbort(context.closing, wakeUp);
+  // This function ends before the client reads, which frees the objects of the message.
+  const sendChange = (current: Topology): Promise<boolean> | boolean => {
+    const message = topologyMessage(context, current, sent);
+    return message === undefined || writeMessage(call, message);
+  };
   try {
     while (!call.cancelled && !context.closing.aborted) {
       const changed = new Promise<void>((resolve) => {
@@ -71,8 +79,7 @@ async function streamTopology(
         // All clients get a change at the same moment, which can take longer than a turn should.
         if (context.time.isOver) await context.time.nextTurn();
         requireUser(context, call);
-        const message = topologyMessage(context, current, sent);
-        if (message !== undefined && !(await writeMessage(call, message))) return;
+        if (!(await sendChange(current))) return;
         sent = current;
         continue;
       }

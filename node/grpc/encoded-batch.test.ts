@@ -17,6 +17,8 @@ import type { EncodedRun } from '../engine/encoded-batches.ts';
 import { attachEngine, createArena } from '../engine/engine.ts';
 import type { Engine, Serving } from '../engine/types.ts';
 import { Batches } from '../replication/batches.ts';
+import { CallMemory } from './call-memory.ts';
+import { DecodedBatches } from './decoded-batches.ts';
 import { runEncodedBatch } from './encoded-batch.ts';
 import { type GrpcContext, WaitingOperations } from './grpc-context.ts';
 
@@ -39,6 +41,10 @@ class Node {
   readonly runs: (EncodedRun | undefined)[] = [];
   /** How often a batch let other clients run. */
   turns = 0;
+  readonly decoded = new DecodedBatches({
+    memory: new CallMemory({ bytesMax: 64 * MiB, monotonicMs: () => 0 }),
+    time: { isOver: false, runLater: setImmediate },
+  });
   readonly #context: GrpcContext;
 
   /** `heapStart`: the lowest address of the data. `isBusy`: the time for clients is always over. */
@@ -85,6 +91,7 @@ class Node {
       } as GrpcContext['time'],
       topology: { current: () => undefined, subscribe: () => () => undefined },
       memory: { hasRoom: true, countRead: () => undefined, releaseRead: () => undefined },
+      decoded: this.decoded,
       parking: new WaitingOperations({ operationsMax: 10_000, bytesMax: MiB }),
       otherLeader: () => undefined,
       sessions: () => undefined,
@@ -112,6 +119,21 @@ describe('encoded batches', () => {
   beforeEach(() => {
     node = new Node({ decodesInEngine: true });
     other = new Node({ decodesInEngine: false });
+  });
+
+  it('refuse only operations that were not executed, if there is no room to decode them', async () => {
+    const key = Buffer.from('k');
+    const set = { request: { $case: 'set', value: { key, value: key } } } as const;
+    const failing = { request: { $case: 'increment', value: { key } } } as const;
+    const request = BatchRequest.encode(
+      BatchRequest.fromPartial({ operations: [set, failing, set] }),
+    ).finish();
+    for (const one of [node, other]) one.decoded.countOperations(1e6);
+    const reason = ErrorReason.OVERLOADED;
+    expect(await other.answer(request)).to.include({ reason });
+    const { results } = BatchResponse.decode((await node.answer(request)) as Buffer);
+    expect(results.map(({ outcome }) => outcome?.$case)).to.deep.equal(['set', 'error', 'error']);
+    expect(results[2]?.outcome?.value).to.include({ reason });
   });
 
   async function expectSameAnswer(request: Uint8Array): Promise<void> {

@@ -17,6 +17,7 @@ import { CallError } from './calls.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { answerBytesMax, batchNumbersMax, commitMsMax } from './limits.ts';
 import { PendingCommits } from './pending-commits.ts';
+import { noRoomError } from './status.ts';
 import { errorResult } from './wire-results.ts';
 
 type Patience = WaitLimit & { readonly user: User };
@@ -30,33 +31,33 @@ export async function runEncodedBatch(
   // Many calls can arrive in one turn of the event loop.
   if (context.time.isOver) await context.time.nextTurn();
   const run = patience.user.isUnlimited ? runInEngine(context, request) : undefined;
-  if (run === undefined) {
-    const batch = decodeBatch(request);
-    return 'operations' in batch ? await runDecoded(context, batch, patience) : batch;
-  }
+  if (run === undefined) return (await runDecoded(context, request, patience)) ?? noRoomError;
   const { consumed, valueBytes, shards } = run;
   const outcomes = shards === undefined ? undefined : context.batches.promises();
-  context.memory.countRead(valueBytes);
+  let answerBytes = run.answer.length;
+  context.memory.countRead(answerBytes);
   try {
     // The engine has decoded the rest, too. So it is valid and short.
+    const left = request.subarray(consumed);
     const rest =
-      consumed === request.length
+      left.length === 0
         ? undefined
-        : await runDecoded(
-            context,
-            BatchRequest.decode(request.subarray(consumed)),
-            patience,
-            valueBytes,
-          );
+        : ((await runDecoded(context, left, patience, valueBytes)) ??
+          (await refuseOperations(context, left)));
     if (rest !== undefined && !(rest instanceof Uint8Array)) {
       throw new Error(`the rest of a batch was refused: ${rest.message}`);
+    }
+    if (rest !== undefined && outcomes !== undefined) {
+      // These results wait for the commit of the first part.
+      answerBytes += rest.length;
+      context.memory.countRead(rest.length);
     }
     const answer =
       outcomes === undefined ? run.answer : await awaitCommits(context, run, outcomes, patience);
     // The results of both parts are one list when their bytes are joined.
     return rest === undefined ? answer : Buffer.concat([answer, rest]);
   } finally {
-    context.memory.releaseRead(valueBytes);
+    context.memory.releaseRead(answerBytes);
   }
 }
 
@@ -86,14 +87,31 @@ function runInEngine(context: GrpcContext, request: Uint8Array): EncodedRun | un
   }
 }
 
-async function runDecoded(
+/** Returns undefined if nothing was executed, because there was no room to decode the batch. */
+function runDecoded(
   context: GrpcContext,
-  batch: BatchRequest,
+  request: Uint8Array,
   patience: Patience,
   answerBytes = 0,
-): Promise<Uint8Array | OperationError> {
-  const results = await runBatch(context, batch, patience, answerBytes);
-  return Array.isArray(results) ? encodeAnswer(results) : results;
+): Promise<Uint8Array | OperationError | undefined> {
+  return context.decoded.runWithRoom(request.length, patience, async () => {
+    const batch = decodeBatch(request);
+    if (!('operations' in batch)) return batch;
+    const release = context.decoded.countOperations(batch.operations.length);
+    try {
+      const results = await runBatch(context, batch, patience, answerBytes);
+      return Array.isArray(results) ? encodeAnswer(results) : results;
+    } finally {
+      release();
+    }
+  });
+}
+
+/** The first part of the batch was executed, so each operation of the rest needs its own error. */
+async function refuseOperations({ time }: GrpcContext, rest: Uint8Array): Promise<Uint8Array> {
+  if (time.isOver) await time.nextTurn();
+  const refusal = encodeAnswer([errorResult(noRoomError)]);
+  return Buffer.alloc(refusal.length * BatchRequest.decode(rest).operations.length, refusal);
 }
 
 /** Waits until the writes are committed. Returns the answer, with errors in place of results that aren't valid. */

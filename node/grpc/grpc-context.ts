@@ -10,6 +10,7 @@ import type { MoveOrder } from '../replication/move-requests.ts';
 import type { ClientTime } from '../runtime/client-time.ts';
 import type { Topology } from '../runtime/topology.ts';
 import type { CallMemory } from './call-memory.ts';
+import type { DecodedBatches } from './decoded-batches.ts';
 
 export interface Clock {
   /** Shard time in whole milliseconds since the Unix epoch. */
@@ -51,7 +52,8 @@ export interface GrpcContext {
   readonly identity: GrpcIdentity;
   readonly figures: () => ProcessFigures;
   readonly parking: WaitingOperations;
-  readonly memory: Pick<CallMemory, 'hasRoom' | 'releaseRead' | 'countRead'>;
+  readonly memory: Pick<CallMemory, 'hasRoom' | 'countRead' | 'releaseRead'>;
+  readonly decoded: DecodedBatches;
   readonly batches: Batches;
   /** The other node that leads a shard, if this node knows it before the topology shows it. */
   readonly otherLeader: (shard: number) => string | undefined;

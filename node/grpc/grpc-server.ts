@@ -3,6 +3,7 @@
  * session tables and the outcome of writes.
  */
 import type { Http2Session } from 'node:http2';
+import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { type ConnectionInjector, Server, ServerCredentials } from '@grpc/grpc-js';
 import { HealthService } from '@r-db/proto/generated/grpc/health/v1/health.ts';
@@ -18,6 +19,7 @@ import { boundCall, http2ServerOf, insideOf, refuseCall, setHttp2Settings } from
 import { CallMemory } from './call-memory.ts';
 import { clusterService } from './cluster-service.ts';
 import { ConnectionPlaces } from './connection-places.ts';
+import { DecodedBatches } from './decoded-batches.ts';
 import {
   type Clock,
   type GrpcContext,
@@ -27,6 +29,7 @@ import {
   WaitingOperations,
 } from './grpc-context.ts';
 import { HealthReporter } from './health-service.ts';
+import { holdCall } from './held-calls.ts';
 import { encodedKeyValueService, keyValueService } from './key-value-service.ts';
 import {
   callSweepMs,
@@ -76,6 +79,8 @@ export interface GrpcOptions {
   readonly connectionsMax: number;
   /** Maximum bytes of all calls together, including their requests and answers. */
   readonly callBytesMax: number;
+  /** Frees garbage if the process has no room for a copy of so many bytes. V8 alone does that too late. */
+  readonly prepareCopy?: (bytes: number) => void;
   /** Called when a call was cut off because it waited for its client. */
   readonly onCutOff: () => void;
   /** Called for unexpected errors in a call, to log them. The client gets INTERNAL. */
@@ -121,7 +126,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     ...{ bytesMax: callBytesMax * strangersShare, monotonicMs, onCutOff },
   });
   const memory = new CallMemory({
-    ...{ monotonicMs, onCutOff },
+    ...{ monotonicMs, onCutOff, prepareCopy: options.prepareCopy },
     get bytesMax() {
       return callBytesMax - strangers.bytes;
     },
@@ -133,6 +138,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     needsLogin: () => options.users.isRequired,
   });
   const tunnels = new Tunnels(options.topology, (client) => places.admitTunnel(client));
+  const sockets = new WeakMap<Http2Session, Socket>();
   const loggedIn = new WeakSet<Http2Session>();
   const server = new Server({
     'grpc.max_receive_message_length': messageBytesMax,
@@ -142,7 +148,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
     'grpc.enable_channelz': 0,
     interceptors: [
-      ({ path, requestStream }, call) => {
+      ({ path, requestStream, responseStream }, call) => {
         const needsLogin = options.users.isRequired && path.startsWith(ownServices);
         const { metadata, stream } = insideOf(call);
         const { session } = stream;
@@ -158,8 +164,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
         const refusal = boundCall(call, isStranger ? strangers : memory, {
           messageBytesMax,
           requestStream,
+          responseStream,
+          closeConnection: () => session && sockets.get(session)?.destroy(),
         });
-        const paced = paceCall(call, options.time);
+        const paced = paceCall(call, options.time, () => holdCall({ metadata }));
         return requestStream ? refusal.countAnswers(paced) : paced;
       },
     ],
@@ -186,7 +194,9 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     places.watchSession(session);
     floods.watchSession(session);
     const socket = places.findSocket(session.socket);
-    if (socket !== undefined) pace.watchSession(session, socket);
+    if (socket === undefined) return;
+    sockets.set(session, socket);
+    pace.watchSession(session, socket);
   });
   screenCalls(http2ServerOf(server), options.onFault);
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);
@@ -224,6 +234,7 @@ function addServices(
     figures,
     parking,
     memory,
+    decoded: new DecodedBatches({ memory, time }),
     batches,
     otherLeader,
     sessions,

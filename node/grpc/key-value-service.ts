@@ -17,6 +17,7 @@ import { decodeRequest } from './bounded-reader.ts';
 import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
 import { runEncodedBatch } from './encoded-batch.ts';
 import type { GrpcContext } from './grpc-context.ts';
+import { holdCall } from './held-calls.ts';
 import { parkMsMax } from './limits.ts';
 import { decodeLater, EncodedRequest } from './pace-calls.ts';
 import { runScan } from './scan-stream.ts';
@@ -86,10 +87,12 @@ export function keyValueService(
       answerStream(context, call).catch((error: unknown) => endWithError(call, error, onFault));
     },
     scan: (call: Parameters<typeof runScan>[1]) => {
-      runScan(context, call).then(
-        () => call.end(),
-        (error: unknown) => endWithError(call, error, onFault),
-      );
+      runScan(context, call)
+        .finally(holdCall(call))
+        .then(
+          () => call.end(),
+          (error: unknown) => endWithError(call, error, onFault),
+        );
     },
     watch: (call: ServerWritableStream<unknown, unknown>) => {
       call.emit('error', unimplemented('KeyValue.Watch'));
@@ -120,7 +123,7 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
     const answer =
       batch === undefined
         ? operationError('INVALID', 'batch must be set')
-        : await runEncodedBatch(context, batch, patience);
+        : await runEncodedBatch(context, batch, patience).finally(holdCall(call));
     return writeMessage(call, encodeStreamAnswer(answer, tag));
   }
   let isOpen = true;

@@ -93,6 +93,19 @@ export const endedSessionMs = 3_000;
 
 /** Bytes of an open call without content: its objects in grpc-js, in Node.js and in HTTP/2. */
 export const callBytes = 8 * 1024;
+/** Further bytes for each direction in which a call is a stream. Measured: 11 KB of heap with one, and 16 KB with both. */
+export const callStreamBytes = 6 * 1024;
+/** Bytes of the objects of a decoded operation and its result, without key and value. */
+export const decodedOperationBytes = 1280;
+/** An empty operation has only a tag and a length. */
+export const encodedOperationBytesMin = 2;
+/**
+ * Part of the memory for calls from which batches wait before they are decoded. Larger: requests and answers are refused
+ * earlier. Smaller: fewer writes share a commit.
+ */
+export const decodedShare = 1 / 2;
+/** Encoded batches up to this length pass the waiting ones, so that bulk work doesn't delay single operations. */
+export const shortBatchBytes = 512;
 /**
  * Part of the memory for calls that strangers can use, for health checks and reflection. Larger: they can take more of it
  * away from users.
@@ -170,7 +183,11 @@ export const callSearchMs = 50;
  */
 export const clientPatienceMs = 30_000;
 export const callBytesPerMsMin = 64;
-/** How often the thread searches for such clients. */
+/** Node.js drops the unsent answer of an ended call within this time, unless its socket is full. Then it counts again. */
+export const droppedAnswerMs = 20;
+/** After this time, the connection of such an answer is closed. Less would hit clients on slow networks. */
+export const stuckAnswerMs = 5_000;
+/** How often the thread searches for clients whose time is over. */
 export const callSweepMs = 1_000;
 
 /** Bytes that each end of a tunnel reads ahead, in addition to one read of 64 KiB. Longer: more memory. */

@@ -39,16 +39,23 @@ export function decodeLater<Service extends ServiceDefinition>(service: Service)
 /**
  * Decodes the requests of a call and starts its handler. If this turn has no time left for clients,
  * this happens in a later turn. Must be called when the call begins, because that work counts too.
+ * `holdMemory` keeps a waiting call counted until its result is called.
  */
 export function paceCall(
   call: Parameters<ServerInterceptor>[1],
   time: Pick<ClientTime, 'isOver' | 'runLater'>,
+  holdMemory: () => () => void,
 ): ServerInterceptingCall {
   // The first look in a turn starts its time.
   time.isOver;
   const runInTime = (task: () => void): void => {
-    if (time.isOver) time.runLater(task);
-    else task();
+    if (time.isOver) {
+      const release = holdMemory();
+      time.runLater(() => {
+        release();
+        task();
+      });
+    } else task();
   };
   let hasRequest = false;
   return new ServerInterceptingCall(call, {

@@ -7,7 +7,7 @@ import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
-import { callBytes } from './limits.ts';
+import { callBytes, callStreamBytes } from './limits.ts';
 import { screenCalls } from './screen-calls.ts';
 import { callUnary, startGrpcHarness } from './testing/grpc-harness.ts';
 import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
@@ -110,6 +110,6 @@ describe('hostile gRPC calls', () => {
     await once(call.end(Buffer.alloc(5)), 'data');
     const bytes = harness.server.callBytes();
     session.destroy();
-    expect(bytes).to.be.within(callBytes, callBytes + 1_000);
+    expect(bytes - callStreamBytes).to.be.within(callBytes, callBytes + 1_000);
   });
 });

@@ -13,6 +13,7 @@ import {
   type LeaderHint,
   type OperationError,
 } from '@r-db/proto/generated/rdb/v1/errors.ts';
+import { retryAfterMs } from './limits.ts';
 
 const typePrefix = 'type.googleapis.com/google.rpc.';
 
@@ -28,6 +29,12 @@ export function operationError(
 ): OperationError {
   return { reason: ErrorReason[reason], message, leader: undefined, ...extras };
 }
+
+export const noRoomError = operationError(
+  'OVERLOADED',
+  'the memory for gRPC calls is used up, try again later',
+  { retryAfterMs },
+);
 
 /** Returns the status of a call that fails as a whole. */
 export function toStatus(error: OperationError): StatusObject {

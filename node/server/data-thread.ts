@@ -303,6 +303,8 @@ class DataThread {
       setting = 'RDB_GRPC_PORT';
       // The gRPC library is the slowest part of a start, so it loads while the other threads start.
       const { startGrpcServer: startGrpc } = await import('../grpc/grpc-server.ts');
+      const memory = observeProcessMemory(this.#start.memoryLimitBytes);
+      const spare = new SpareMemory(memory, this.#services.clock);
       this.#grpc = await startGrpc({
         ...this.#services,
         figures: () => ({
@@ -325,6 +327,7 @@ class DataThread {
               (this.#start.certificates === undefined ? 0 : serverLimits.tlsConnectionBytes)),
         ),
         callBytesMax: bounds.callBytes,
+        prepareCopy: (bytes) => spare.prepareCopy(bytes),
         onCutOff: () => row.add('slowConsumers', 1),
         onUnrecorded: endThread,
         onFault: (fault) => this.#log.error({ err: fault }, 'a gRPC call failed inside the node'),

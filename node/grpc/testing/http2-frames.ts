@@ -6,6 +6,7 @@ const frameTypes = {
   settings: 4,
   ping: 6,
   goaway: 7,
+  window: 8,
   unknown: 99,
 } as const;
 const endOfHeaders = 4;

@@ -1,0 +1,49 @@
+/**
+ * Counts the answers of a call until Node.js has freed them. The end of a call is not enough: bytes that wait for a full
+ * socket stay until the client reads them, or until the connection is closed.
+ */
+import type { ServerHttp2Stream } from 'node:http2';
+import type { CallShare } from './call-memory.ts';
+import { droppedAnswerMs, smallAnswerBytes, stuckAnswerMs } from './limits.ts';
+
+/** Returns a function to call when the call is closed or cut off. */
+export function countAnswerBytes(
+  stream: ServerHttp2Stream,
+  share: CallShare,
+  closeConnection: () => void,
+): () => void {
+  let unsent = 0;
+  let timer: NodeJS.Timeout | undefined;
+  let release: (() => void) | undefined;
+  const stopWaiting = (): void => {
+    clearTimeout(timer);
+    release?.();
+    release = undefined;
+  };
+  const write = stream.write.bind(stream);
+  // grpc-js writes each message as one buffer, with a callback.
+  stream.write = ((answer: Buffer, onSent: (error?: Error | null) => void): boolean => {
+    const bytes = answer.length;
+    if (bytes <= smallAnswerBytes) share.addBytes(bytes);
+    else if (!share.reserve(bytes)) {
+      share.cutOff();
+      return false;
+    }
+    unsent++;
+    return write(answer, (error) => {
+      share.release(bytes);
+      if (--unsent === 0) stopWaiting();
+      onSent(error);
+    });
+  }) as typeof stream.write;
+  return () => {
+    if (unsent === 0) return;
+    timer ??= setTimeout(() => {
+      release = share.holdBytes();
+      timer = setTimeout(() => {
+        closeConnection();
+        stopWaiting();
+      }, stuckAnswerMs).unref();
+    }, droppedAnswerMs).unref();
+  };
+}
