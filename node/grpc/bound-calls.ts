@@ -34,6 +34,7 @@ import {
   headersBytesMax,
 } from './limits.ts';
 import { RequestMemory } from './request-memory.ts';
+import { resetStream } from './reset-stream.ts';
 import { noRoomError, toStatus } from './status.ts';
 import { countAnswerBytes } from './unsent-answers.ts';
 
@@ -97,10 +98,8 @@ export function boundCall(
     waitsForClient: () =>
       stream.writableLength > 0 ||
       (refusal.isRefused ? !refusal.waitsForAnswers : requests.isBegun),
-    // A closed call can still wait until its client has read the last bytes.
     cutOff: () => {
-      if (stream.closed) stream.destroy();
-      else stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      resetStream(stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       watchUnsent();
     },
   });
