@@ -413,6 +413,10 @@ class BatchRun {
       return;
     }
     this.#answerBytes += bytes;
+    if (ready.operation.kind === 'get' && !this.#context.memory.canEncode(bytes)) {
+      this.results[index] = memoryFull();
+      return;
+    }
     this.readBytes += bytes;
     this.#context.memory.countRead(bytes);
     const details = { generation: this.#generation(result.shard), stalenessMs };

@@ -6,6 +6,7 @@
  * Without room, calls that wait for their client are cut off, those with the longest silence first.
  * If there are none, new messages are refused.
  */
+import type { SpareMemory } from '../resp/any/spare-memory.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import {
   callBytes,
@@ -28,8 +29,8 @@ export interface CallMemoryOptions {
   readonly monotonicMs: () => number;
   /** Called for each call that was cut off. */
   readonly onCutOff?: () => void;
-  /** Called before values are copied into answers, with the bytes of the copies. */
-  readonly prepareCopy?: ((bytes: number) => void) | undefined;
+  /** The unused memory of the process, for the copies of long values. Undefined: it has no limit. */
+  readonly spare?: Pick<SpareMemory, 'canGrow' | 'prepareCopy'> | undefined;
 }
 
 export class CallMemory {
@@ -61,13 +62,18 @@ export class CallMemory {
     return this.freeBytes >= 0;
   }
 
+  /** Whether the process has memory to encode a value that was read. After a flood of calls, it keeps more than they count. */
+  canEncode(bytes: number): boolean {
+    return this.#options.spare?.canGrow({ bytes, missingBytes: 0, isRead: true }) ?? true;
+  }
+
   /**
    * Counts values that were copied for answers. They count here until `releaseRead`, even if the
    * answers take long.
    */
   countRead(bytes: number): void {
     this.#readBytes += bytes;
-    this.#options.prepareCopy?.(serverLimits.messageCopies * bytes);
+    this.#options.spare?.prepareCopy(serverLimits.messageCopies * bytes);
   }
 
   /**

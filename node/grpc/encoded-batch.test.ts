@@ -90,7 +90,12 @@ class Node {
         },
       } as GrpcContext['time'],
       topology: { current: () => undefined, subscribe: () => () => undefined },
-      memory: { hasRoom: true, countRead: () => undefined, releaseRead: () => undefined },
+      memory: {
+        hasRoom: true,
+        canEncode: () => true,
+        countRead: () => undefined,
+        releaseRead: () => undefined,
+      },
       decoded: this.decoded,
       parking: new WaitingOperations({ operationsMax: 10_000, bytesMax: MiB }),
       otherLeader: () => undefined,

@@ -52,7 +52,7 @@ export interface GrpcContext {
   readonly identity: GrpcIdentity;
   readonly figures: () => ProcessFigures;
   readonly parking: WaitingOperations;
-  readonly memory: Pick<CallMemory, 'hasRoom' | 'countRead' | 'releaseRead'>;
+  readonly memory: Pick<CallMemory, 'hasRoom' | 'canEncode' | 'countRead' | 'releaseRead'>;
   readonly decoded: DecodedBatches;
   readonly batches: Batches;
   /** The other node that leads a shard, if this node knows it before the topology shows it. */

@@ -16,7 +16,7 @@ import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import { findLoginProblem } from './authorize.ts';
 import { backupService } from './backup-service.ts';
 import { boundCall, http2ServerOf, insideOf, refuseCall, setHttp2Settings } from './bound-calls.ts';
-import { CallMemory } from './call-memory.ts';
+import { CallMemory, type CallMemoryOptions } from './call-memory.ts';
 import { clusterService } from './cluster-service.ts';
 import { ConnectionPlaces } from './connection-places.ts';
 import { DecodedBatches } from './decoded-batches.ts';
@@ -79,8 +79,7 @@ export interface GrpcOptions {
   readonly connectionsMax: number;
   /** Maximum bytes of all calls together, including their requests and answers. */
   readonly callBytesMax: number;
-  /** Frees garbage if the process has no room for a copy of so many bytes. V8 alone does that too late. */
-  readonly prepareCopy?: (bytes: number) => void;
+  readonly spare?: CallMemoryOptions['spare'];
   /** Called when a call was cut off because it waited for its client. */
   readonly onCutOff: () => void;
   /** Called for unexpected errors in a call, to log them. The client gets INTERNAL. */
@@ -126,7 +125,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     ...{ bytesMax: callBytesMax * strangersShare, monotonicMs, onCutOff },
   });
   const memory = new CallMemory({
-    ...{ monotonicMs, onCutOff, prepareCopy: options.prepareCopy },
+    ...{ monotonicMs, onCutOff, spare: options.spare },
     get bytesMax() {
       return callBytesMax - strangers.bytes;
     },

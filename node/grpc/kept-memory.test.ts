@@ -73,6 +73,14 @@ describe('the memory that a gRPC client makes a node keep', () => {
     while (server.callBytes() !== 0) await nextTurn();
   });
 
+  it('does not grow by a value that the process has no memory to encode', async () => {
+    await using node = await startNode({ spare: { canGrow: () => false, prepareCopy: () => {} } });
+    const { keyValue } = node;
+    await callUnary(keyValue, keyValue.set, SetRequest.fromPartial({ key, value: key }));
+    const read = callUnary(keyValue, keyValue.get, GetRequest.fromPartial({ key }));
+    expect(await read.then(String, String)).to.contain('RESOURCE_EXHAUSTED');
+  });
+
   it('includes the objects of a stream', async () => {
     await using node = await startNode();
     node.openCall('Stream');

@@ -283,6 +283,8 @@ class DataThread {
       throw new Error(`no statistics for thread ${thread}`);
     }
     const bounds = this.#start.memoryBounds.serving;
+    const memory = observeProcessMemory(this.#start.memoryLimitBytes);
+    const spare = new SpareMemory(memory, this.#services.clock);
     let setting = 'RDB_RESP_PORT';
     try {
       this.#resp = await RespServer.start({
@@ -294,7 +296,7 @@ class DataThread {
         endsBatches: thread === replicationHome,
         certificates: this.#start.certificates,
         bounds,
-        ...(thread === replicationHome ? { any: this.#anyPort() } : {}),
+        ...(thread === replicationHome ? { any: this.#anyPort(spare) } : {}),
       });
       if (thread !== replicationHome) {
         this.#post({ kind: 'listening', respPort: this.#resp.port, grpcPort: undefined });
@@ -303,8 +305,6 @@ class DataThread {
       setting = 'RDB_GRPC_PORT';
       // The gRPC library is the slowest part of a start, so it loads while the other threads start.
       const { startGrpcServer: startGrpc } = await import('../grpc/grpc-server.ts');
-      const memory = observeProcessMemory(this.#start.memoryLimitBytes);
-      const spare = new SpareMemory(memory, this.#services.clock);
       this.#grpc = await startGrpc({
         ...this.#services,
         figures: () => ({
@@ -327,7 +327,7 @@ class DataThread {
               (this.#start.certificates === undefined ? 0 : serverLimits.tlsConnectionBytes)),
         ),
         callBytesMax: bounds.callBytes,
-        prepareCopy: (bytes) => spare.prepareCopy(bytes),
+        spare,
         onCutOff: () => row.add('slowConsumers', 1),
         onUnrecorded: endThread,
         onFault: (fault) => this.#log.error({ err: fault }, 'a gRPC call failed inside the node'),
@@ -342,14 +342,13 @@ class DataThread {
   }
 
   /** The port whose commands this node forwards to the leaders of their shards. */
-  #anyPort(): AnyPort {
+  #anyPort(spare: SpareMemory): AnyPort {
     const { engine, clock, time, batches, pubsub, scripts } = this.#services;
     const network = this.#host?.network;
     const isReplicated = (shard: number): boolean => this.#host?.isReplicated(shard) ?? false;
     const promiseMs = (): number => this.#settings.promiseMilliseconds;
     const makeRouter: AnyPort['makeRouter'] = ({ parking, dispatch, ...context }) => {
       const sessions = (shard: number) => this.#host?.sessions(shard);
-      const spare = new SpareMemory(observeProcessMemory(this.#start.memoryLimitBytes), clock);
       const executor = new RequestExecutor({
         ...{ engine, clock, time, batches, pubsub, scripts, parking, dispatch },
         ...{ sessions, isReplicated, promiseMs, spare },

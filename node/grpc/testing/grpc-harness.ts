@@ -1,4 +1,5 @@
 /** Starts a gRPC server on a free port, with the given engine and controls for tests. */
+
 import {
   type ClientReadableStream,
   credentials,
@@ -20,6 +21,7 @@ import { ClientTime } from '../../runtime/client-time.ts';
 import type { Topology } from '../../runtime/topology.ts';
 import { Turn } from '../../runtime/turn.ts';
 import type { Certificates } from '../../sockets/tls-acceptor.ts';
+import type { CallMemoryOptions } from '../call-memory.ts';
 import type { GrpcContext } from '../grpc-context.ts';
 import { type GrpcServer, startGrpcServer } from '../grpc-server.ts';
 
@@ -53,6 +55,7 @@ export async function startGrpcHarness(
     connectionsMax = 100,
     callBytesMax = 2 ** 28,
     certificates = undefined as Certificates | undefined,
+    spare = undefined as CallMemoryOptions['spare'],
     readCopy = (() => 'elsewhere') as GrpcContext['readCopy'],
     isReplicated = false,
     users = new UserDirectory(),
@@ -101,6 +104,7 @@ export async function startGrpcHarness(
     sessions,
     isReplicated: () => isReplicated,
     readCopy,
+    spare,
     requestMove: async (order) => {
       moves.push(order);
       return refusal.move;
