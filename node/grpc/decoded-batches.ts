@@ -3,8 +3,10 @@
  * its result. So batches without room wait as bytes, in the order of their arrival.
  */
 
+import { BatchRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import type { ClientTime } from '../runtime/client-time.ts';
 import type { WaitLimit } from './batch.ts';
+import { decodeRequest } from './bounded-reader.ts';
 import type { CallMemory } from './call-memory.ts';
 import {
   batchOperationsMax,
@@ -12,7 +14,7 @@ import {
   decodedShare,
   encodedOperationBytesMin,
   parkMsMax,
-  shortBatchBytes,
+  shortBatchNumbers,
 } from './limits.ts';
 
 interface Context {
@@ -31,17 +33,18 @@ export class DecodedBatches {
   }
 
   /**
-   * Calls `run` when there is room to decode so many bytes. It must call `countOperations` before it waits.
+   * Calls `run` when there is room to decode the request. It must call `countOperations` before it waits.
    * Returns undefined without calling it, if the wait was too long or the client has gone meanwhile.
    */
   runWithRoom<Answer>(
-    encodedBytes: number,
+    request: Uint8Array,
     { deadlineMs, cancelled }: WaitLimit,
     run: () => Promise<Answer>,
   ): Promise<Answer | undefined> {
+    const encodedBytes = request.length;
     const canStart =
       (this.#waiting.size === 0 && this.#hasRoomFor(encodedBytes)) ||
-      (encodedBytes <= shortBatchBytes && this.#fitsMemory(encodedBytes));
+      (this.#fitsMemory(encodedBytes) && hasFewOperations(request));
     if (canStart) return run();
     const { promise, resolve } = Promise.withResolvers<Answer | undefined>();
     const endWait = (canRun: boolean): void => {
@@ -94,5 +97,16 @@ export class DecodedBatches {
         if (time.isOver) return this.#wakeLater();
       }
     });
+  }
+}
+
+/** The length of a batch is not enough to decide this, because one value can make it long. */
+function hasFewOperations(request: Uint8Array): boolean {
+  if (request.length <= shortBatchNumbers) return true;
+  try {
+    decodeRequest(request, BatchRequest.decode, shortBatchNumbers);
+    return true;
+  } catch {
+    return false;
   }
 }

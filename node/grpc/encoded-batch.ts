@@ -94,7 +94,7 @@ function runDecoded(
   patience: Patience,
   answerBytes = 0,
 ): Promise<Uint8Array | OperationError | undefined> {
-  return context.decoded.runWithRoom(request.length, patience, async () => {
+  return context.decoded.runWithRoom(request, patience, async () => {
     const batch = decodeBatch(request);
     if (!('operations' in batch)) return batch;
     const release = context.decoded.countOperations(batch.operations.length);

@@ -104,8 +104,8 @@ export const encodedOperationBytesMin = 2;
  * earlier. Smaller: fewer writes share a commit.
  */
 export const decodedShare = 1 / 2;
-/** Encoded batches up to this length pass the waiting ones, so that bulk work doesn't delay single operations. */
-export const shortBatchBytes = 512;
+/** Batches with at most so many tags and lengths pass the waiting ones, so that bulk work doesn't delay single operations. */
+export const shortBatchNumbers = 512;
 /**
  * Part of the memory for calls that strangers can use, for health checks and reflection. Larger: they can take more of it
  * away from users.
