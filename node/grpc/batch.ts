@@ -413,12 +413,12 @@ class BatchRun {
       return;
     }
     this.#answerBytes += bytes;
+    this.readBytes += bytes;
+    this.#context.memory.countRead(bytes);
     if (ready.operation.kind === 'get' && !this.#context.memory.canEncode(bytes)) {
       this.results[index] = memoryFull();
       return;
     }
-    this.readBytes += bytes;
-    this.#context.memory.countRead(bytes);
     const details = { generation: this.#generation(result.shard), stalenessMs };
     this.results[index] = toWireResult(this.#context, ready.operation, result, details);
   }

@@ -33,6 +33,7 @@ import {
   connectionWindowBytes,
   headersBytesMax,
 } from './limits.ts';
+import { markCounted } from './refused-calls.ts';
 import { RequestMemory } from './request-memory.ts';
 import { resetStream } from './reset-stream.ts';
 import { noRoomError, toStatus } from './status.ts';
@@ -113,6 +114,7 @@ export function boundCall(
     return refusal;
   }
   attachShare(metadata, share);
+  markCounted(stream);
   const watchUnsent = countAnswerBytes(stream, share, closeConnection);
   stream.once('close', () => {
     share.close();

@@ -6,14 +6,16 @@
  * Without room, calls that wait for their client are cut off, those with the longest silence first.
  * If there are none, new messages are refused.
  */
-import type { SpareMemory } from '../resp/any/spare-memory.ts';
+
 import { serverLimits } from '../runtime/limits.ts';
+import type { SpareMemory } from '../runtime/spare-memory.ts';
 import {
   callBytes,
   callBytesPerMsMin,
   callQuietMs,
   callSearchMs,
   clientPatienceMs,
+  measuredCalls,
 } from './limits.ts';
 
 /** What `CallMemory` needs from a call. */
@@ -30,7 +32,7 @@ export interface CallMemoryOptions {
   /** Called for each call that was cut off. */
   readonly onCutOff?: () => void;
   /** The unused memory of the process, for the copies of long values. Undefined: it has no limit. */
-  readonly spare?: Pick<SpareMemory, 'canGrow' | 'prepareCopy'> | undefined;
+  readonly spare?: Pick<SpareMemory, 'canGrow' | 'keepReserve' | 'prepareCopy'> | undefined;
 }
 
 export class CallMemory {
@@ -38,6 +40,9 @@ export class CallMemory {
   readonly #calls = new Set<CallShare>();
   #bytes = 0;
   #readBytes = 0;
+  #openedCalls = 0;
+  /** The garbage of ended and refused calls has no share, so the memory of the process is measured, too. */
+  #isProcessFull = false;
   #searchAgainMs = 0;
 
   constructor(options: CallMemoryOptions) {
@@ -62,9 +67,11 @@ export class CallMemory {
     return this.freeBytes >= 0;
   }
 
-  /** Whether the process has memory to encode a value that was read. After a flood of calls, it keeps more than they count. */
+  /** Whether the process has memory to encode a value of `countRead`. After a flood of calls, it keeps more than they count. */
   canEncode(bytes: number): boolean {
-    return this.#options.spare?.canGrow({ bytes, missingBytes: 0, isRead: true }) ?? true;
+    // The other values of this turn are not encoded yet.
+    const missingBytes = serverLimits.messageCopies * (this.#readBytes - bytes);
+    return this.#options.spare?.canGrow({ bytes, missingBytes, isRead: true }) ?? true;
   }
 
   /**
@@ -89,6 +96,10 @@ export class CallMemory {
 
   /** Registers a new call. Returns undefined if there is no room for it. */
   openCall(headerBytes: number, call: Cuttable): CallShare | undefined {
+    if (++this.#openedCalls % measuredCalls === 0) {
+      this.#isProcessFull = this.#options.spare?.keepReserve() === false;
+    }
+    if (this.#isProcessFull && this.#calls.size >= measuredCalls) return undefined;
     const share = new CallShare(this, call);
     this.#calls.add(share);
     if (share.reserve(callBytes + headerBytes)) return share;

@@ -12,14 +12,16 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { ParkReason } from '../engine/types.ts';
 import { observeProcessMemory } from '../runtime/process-memory.ts';
+import { CallMemory } from './call-memory.ts';
 import { writeMessage } from './calls.ts';
-import { clientPatienceMs } from './limits.ts';
+import { clientPatienceMs, measuredCalls } from './limits.ts';
 import { callUnary, startGrpcHarness } from './testing/grpc-harness.ts';
 import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
 const MiB = 2 ** 20;
 const key = Buffer.from('k');
+const noSpare = { canGrow: () => false, keepReserve: () => false, prepareCopy: () => {} };
 const readsOf = (count: number) =>
   BatchRequest.fromPartial({
     operations: Array(count).fill({ request: { $case: 'get', value: { key } } }),
@@ -74,11 +76,18 @@ describe('the memory that a gRPC client makes a node keep', () => {
   });
 
   it('does not grow by a value that the process has no memory to encode', async () => {
-    await using node = await startNode({ spare: { canGrow: () => false, prepareCopy: () => {} } });
+    await using node = await startNode({ spare: noSpare });
     const { keyValue } = node;
     await callUnary(keyValue, keyValue.set, SetRequest.fromPartial({ key, value: key }));
     const read = callUnary(keyValue, keyValue.get, GetRequest.fromPartial({ key }));
     expect(await read.then(String, String)).to.contain('RESOURCE_EXHAUSTED');
+  });
+
+  it('is limited to a few calls while the process is full', () => {
+    const memory = new CallMemory({ bytesMax: 100 * MiB, monotonicMs: () => 0, spare: noSpare });
+    const call = { waitsForClient: () => false, cutOff: () => {} };
+    const shares = Array.from({ length: 1000 }, () => memory.openCall(0, call));
+    expect(shares.filter(Boolean)).to.have.length(measuredCalls);
   });
 
   it('includes the objects of a stream', async () => {

@@ -93,6 +93,14 @@ export const endedSessionMs = 3_000;
 
 /** Bytes of an open call without content: its objects in grpc-js, in Node.js and in HTTP/2. */
 export const callBytes = 8 * 1024;
+/** After so many new calls, the node measures its memory. So many can also be open in a full process. More: it grows unnoticed. */
+export const measuredCalls = 256;
+/**
+ * Refused calls whose errors are unsent. Beyond this, the node closes connections that have more than a few of them.
+ * More: their objects exceed the memory limit. Fewer: a short overload ends connections.
+ */
+export const refusedCallsMax = 1024;
+export const refusedCallsOfConnection = 4;
 /** Further bytes for each direction in which a call is a stream. Measured: 11 KB of heap with one, and 16 KB with both. */
 export const callStreamBytes = 6 * 1024;
 /** Bytes of the objects of a decoded operation and its result, without key and value. */

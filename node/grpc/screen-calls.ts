@@ -1,6 +1,7 @@
 /** Protects grpc-js from calls that it can't handle. They need no login, because it fails before the interceptors. */
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { sharedReadRatioMax } from './limits.ts';
+import { RefusedCalls } from './refused-calls.ts';
 
 /** grpc-js would make a buffer for each comma in a header that ends with `-bin`, and log each invalid name. */
 const usedHeaders = [
@@ -13,11 +14,13 @@ const validValue = /^[ -~]*$/;
 /** Call this once, after grpc-js has added its listener. `onFault` gets exceptions, which only end their call. */
 export function screenCalls(server: Http2Server, onFault: (fault: unknown) => void): void {
   const listeners = server.listeners('stream');
+  const refused = new RefusedCalls();
   server.removeAllListeners('stream');
   server.on('stream', (stream, headers) => {
     stream.on('error', ignoreError);
     // The call was cancelled in the packet that began it. An answer would throw.
     if (stream.destroyed || stream.closed) return;
+    if (refused.isClosing(stream)) return;
     copyShortFrames(stream);
     const used: IncomingHttpHeaders = {};
     for (const name of usedHeaders) {
@@ -30,6 +33,7 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
       stream.destroy();
       onFault(fault);
     }
+    refused.watchStream(stream);
   });
 }
 

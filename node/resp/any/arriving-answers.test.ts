@@ -2,9 +2,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { beforeEach, describe, it } from 'mocha';
 import type { RequestConnection } from '../../replication/peers/forwarded-messages.ts';
+import { SpareMemory } from '../../runtime/spare-memory.ts';
 import { noRoomForReplies, repliesLost } from './request-errors.ts';
 import { type ClientRequest, RequestRouter, type RouterOptions } from './request-router.ts';
-import { SpareMemory } from './spare-memory.ts';
 
 const mebibyte = 2 ** 20;
 const bytes = 4 * mebibyte;

@@ -92,14 +92,6 @@ export const forwardingLimits = {
   expectedRepliesMs: 1_000,
   /** Replies of unfinished requests from which a leader saves memory (unfinished-replies.ts). Fewer: short commands wait for long replies. */
   unfinishedReplyBytes: 8 * mebibyte,
-  /** Longer replies to a request need spare memory (spare-memory.ts). Shorter: ordinary pipelines pay for measuring it. */
-  borrowingReplyBytes: 2 * mebibyte,
-  /** Copies of long replies that a node makes without a further check: their record and their answer, or two merged answers. */
-  replyCopies: 2,
-  /** If memory is short, such a growth justifies another garbage collection. Less: collections take longer than the copies. */
-  garbageBytesMin: 32 * mebibyte,
-  /** Share of the time for garbage collections without such growth. More: waiting reads delay all other commands. */
-  collectionTimeShare: 1 / 10,
   /**
    * Channels in one question for their subscribers, and the length of their names. Both stay well below
    * the limits of a command, because other nodes would reject the question.

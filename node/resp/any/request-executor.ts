@@ -12,13 +12,13 @@ import type {
 } from '../../replication/peers/forwarded-messages.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ScriptRunner } from '../../scripts/script-runner.ts';
 import type { Parking } from '../parking.ts';
 import type { PubSub } from '../pubsub/pubsub.ts';
 import type { ConnectionContext } from '../resp-context.ts';
 import { EngineHandles } from './engine-handles.ts';
 import { RequestExecution } from './request-execution.ts';
-import type { SpareMemory } from './spare-memory.ts';
 import { UnfinishedReplies } from './unfinished-replies.ts';
 
 export interface ExecutorContext {

@@ -9,11 +9,11 @@ import type {
   RequestConnection,
 } from '../../replication/peers/forwarded-messages.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { type ClientRequest, RequestRouter, type RouterOptions } from './request-router.ts';
-import { SpareMemory } from './spare-memory.ts';
 
 let role = 'leader';
 let laterMs = 0;

@@ -20,6 +20,8 @@ import type {
 } from '../../replication/peers/forwarded-messages.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { OneAtATime } from '../../runtime/one-at-a-time.ts';
+import { spareLimits } from '../../runtime/spare-limits.ts';
+import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
 import { KeptReplies } from './kept-replies.ts';
@@ -30,7 +32,6 @@ import { ReplyRoom } from './reply-room.ts';
 import { lostTwice, mayCrash, outOfMemory, repliesLost } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
-import type { SpareMemory } from './spare-memory.ts';
 import { repliesTooLong } from './too-long-replies.ts';
 
 /** Commands of one client for one shard. */
@@ -272,7 +273,7 @@ export class RequestRouter implements Forwarding {
         this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : outOfMemory);
         return;
       case 'no-room':
-        this.#awaitRoom(routed, Math.max(routed.replyBytes, forwardingLimits.borrowingReplyBytes));
+        this.#awaitRoom(routed, Math.max(routed.replyBytes, spareLimits.borrowingReplyBytes));
         return;
       case 'fault':
         this.#fail(routed, mayCrash);

@@ -18,7 +18,7 @@ import { WireReader } from '../../replication/peers/wire-reader.ts';
 import { WireWriter } from '../../replication/peers/wire-writer.ts';
 import { RequestExecutor } from '../../resp/any/request-executor.ts';
 import { RequestRouter } from '../../resp/any/request-router.ts';
-import { SpareMemory } from '../../resp/any/spare-memory.ts';
+import { SpareMemory } from '../../runtime/spare-memory.ts';
 import { RawClient } from './raw-client.ts';
 import { type Served, type ServeOptions, serveResp } from './serve-resp.ts';
 import { TestCommits } from './test-commits.ts';

@@ -2,12 +2,12 @@
  * Decides whether long replies can grow. They borrow the memory that the other parts of the budget don't use
  * at the moment (docs/adr/0019-long-replies-borrow-memory.md).
  */
-import type { Clock } from '../../runtime/clock.ts';
-import type { ProcessMemory } from '../../runtime/process-memory.ts';
-import { forwardingLimits } from './limits.ts';
+import type { Clock } from './clock.ts';
+import type { ProcessMemory } from './process-memory.ts';
+import { spareLimits } from './spare-limits.ts';
 
-const { borrowingReplyBytes, collectedReplyBytesMax, replyCopies } = forwardingLimits;
-const { garbageBytesMin, collectionTimeShare } = forwardingLimits;
+const { borrowingReplyBytes, reserveBytes, replyCopies } = spareLimits;
+const { garbageBytesMin, collectionTimeShare } = spareLimits;
 
 /** The replies to one request, while a leader collects them or another node receives them. */
 export interface GrowingReplies {
@@ -37,8 +37,8 @@ export class SpareMemory {
    */
   canGrow({ bytes, missingBytes, isRead }: GrowingReplies): boolean {
     if (bytes <= borrowingReplyBytes) return true;
-    const copiedBytes = isRead ? Math.max(bytes, collectedReplyBytesMax) : bytes;
-    return this.#makeRoom(missingBytes + replyCopies * copiedBytes, { isUrgent: !isRead });
+    const copiedBytes = Math.max(replyCopies * bytes, isRead ? reserveBytes : 0);
+    return this.#makeRoom(missingBytes + copiedBytes, { isUrgent: !isRead });
   }
 
   /**
@@ -58,6 +58,12 @@ export class SpareMemory {
   /** Frees the garbage of earlier copies, if another copy of so many bytes needs its memory. */
   prepareCopy(bytes: number): void {
     if (bytes > borrowingReplyBytes) this.#makeRoom(bytes + garbageBytesMin, { isUrgent: false });
+  }
+
+  /** Frees garbage if it uses the memory that reads must leave. Returns whether the process can still grow a little. */
+  keepReserve(): boolean {
+    const isKept = this.#makeRoom(reserveBytes, { isUrgent: false });
+    return isKept || this.#memory.freeBytes() >= garbageBytesMin;
   }
 
   #makeRoom(bytes: number, { isUrgent }: { readonly isUrgent: boolean }): boolean {

@@ -5,43 +5,8 @@ import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
 import { repliesLost } from './request-errors.ts';
-import { SpareMemory } from './spare-memory.ts';
 
 const mebibyte = 2 ** 20;
-
-describe('spare memory', () => {
-  const read = { bytes: 8 * mebibyte, missingBytes: 8 * mebibyte, isRead: true };
-  let state: { free: number; garbage: number; nowMs: number; collections: number };
-  let spare: SpareMemory;
-
-  beforeEach(() => {
-    state = { free: 0, garbage: 0, nowMs: 0, collections: 0 };
-    const collectGarbage = (): void => {
-      const { free, garbage, nowMs, collections } = state;
-      state = { free: free + garbage, garbage: 0, nowMs: nowMs + 20, collections: collections + 1 };
-    };
-    const memory = { freeBytes: () => state.free * mebibyte, collectGarbage };
-    spare = new SpareMemory(memory, { monotonicMs: () => state.nowMs });
-  });
-
-  it('collects garbage only if the replies need its memory', () => {
-    state.free = 100;
-    expect([spare.canGrow(read), state.collections]).to.deep.equal([true, 0]);
-    Object.assign(state, { free: 40, garbage: 60 });
-    expect([spare.canGrow(read), state.collections]).to.deep.equal([true, 1]);
-  });
-
-  it('spends a tenth of the time on collections while reads wait', () => {
-    for (; state.nowMs < 2_000; state.nowMs++) expect(spare.canGrow(read)).to.equal(false);
-    expect(state.collections).to.equal(10);
-  });
-
-  it('never refuses the replies to writes because of garbage', () => {
-    spare.canGrow(read);
-    state.garbage = 30;
-    expect(spare.canGrow({ ...read, isRead: false })).to.equal(true);
-  });
-});
 
 for (const node of [0, 1]) {
   describe(`a leader without spare memory (client at node ${node})`, function () {

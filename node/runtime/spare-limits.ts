@@ -1,0 +1,16 @@
+/** The bounds of borrowing memory (spare-memory.ts). Each has its unit in its name and its reason in its comment. */
+
+const mebibyte = 2 ** 20;
+
+export const spareLimits = {
+  /** Longer replies to a request need spare memory. Shorter: ordinary pipelines pay for measuring it. */
+  borrowingReplyBytes: 2 * mebibyte,
+  /** Copies of long replies that a node makes without a further check: their record and their answer, or two merged answers. */
+  replyCopies: 2,
+  /** If memory is short, such a growth justifies another garbage collection. Less: collections take longer than the copies. */
+  garbageBytesMin: 32 * mebibyte,
+  /** Share of the time for garbage collections without such growth. More: waiting reads delay all other commands. */
+  collectionTimeShare: 1 / 10,
+  /** Memory that reads must leave. The copies of the longest replies of the port `any` must fit. */
+  reserveBytes: 72 * mebibyte,
+} as const;
