@@ -67,7 +67,7 @@ export class CallMemory {
     return this.freeBytes >= 0;
   }
 
-  /** Whether the process has memory to encode a value of `countRead`. After a flood of calls, it keeps more than they count. */
+  /** Whether the process has memory to encode a value of `countRead`. The counted bytes miss the garbage of ended calls. */
   canEncode(bytes: number): boolean {
     // The other values of this turn are not encoded yet.
     const missingBytes = serverLimits.messageCopies * (this.#readBytes - bytes);

@@ -7,7 +7,10 @@ export const spareLimits = {
   borrowingReplyBytes: 2 * mebibyte,
   /** Copies of long replies that a node makes without a further check: their record and their answer, or two merged answers. */
   replyCopies: 2,
-  /** If memory is short, such a growth justifies another garbage collection. Less: collections take longer than the copies. */
+  /**
+   * If memory is short, such a growth justifies another garbage collection. So a process with less free memory counts as full.
+   * Less: collections take longer than the copies.
+   */
   garbageBytesMin: 32 * mebibyte,
   /** Share of the time for garbage collections without such growth. More: waiting reads delay all other commands. */
   collectionTimeShare: 1 / 10,

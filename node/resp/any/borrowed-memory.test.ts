@@ -1,12 +1,21 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { spareLimits } from '../../runtime/spare-limits.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
+import { forwardingLimits } from './limits.ts';
 import { repliesLost } from './request-errors.ts';
 
 const mebibyte = 2 ** 20;
+
+describe('the memory that reads must leave', () => {
+  it('has room for the copies of the longest replies', () => {
+    const { reserveBytes, replyCopies } = spareLimits;
+    expect(reserveBytes).to.be.at.least(replyCopies * forwardingLimits.collectedReplyBytesMax);
+  });
+});
 
 for (const node of [0, 1]) {
   describe(`a leader without spare memory (client at node ${node})`, function () {

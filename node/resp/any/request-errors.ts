@@ -14,7 +14,7 @@ export const notServed = Buffer.from(messages.CLUSTER_DOWN);
 export const refusedByNode = (node: string): Buffer =>
   Buffer.from(`-TRYAGAIN The node ${node} is too busy for this command\r\n`);
 export const noRoomForReplies = Buffer.from(
-  '-BUSY this node has no room for a long reply, because other clients do not read theirs: try again later\r\n',
+  '-BUSY this node has no room for a long reply, because other clients do not read theirs or memory is short: try again later\r\n',
 );
 export const repliesLost = Buffer.from(
   '-UNKNOWN the command can have run, but a node had no memory for its reply: request fewer long values at once\r\n',
