@@ -8,7 +8,7 @@
  */
 
 import { unreachable } from '@r-db/proto/unreachable.ts';
-import { type Engine, ParkReason, Stop } from '../../engine/types.ts';
+import { ParkReason, Stop } from '../../engine/types.ts';
 import type { Holder, Outcome } from '../../replication/batches.ts';
 import type { RequestId } from '../../replication/core/session-table.ts';
 import type {
@@ -17,7 +17,6 @@ import type {
 } from '../../replication/peers/forwarded-messages.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { costOfCall } from '../call-cost.ts';
-import { word } from '../commands/command.ts';
 import { frameEnd } from '../frame.ts';
 import { type Parked, patiencePromises } from '../parking.ts';
 import { Reply } from '../resp-reply.ts';
@@ -27,17 +26,12 @@ import { forwardingLimits } from './limits.ts';
 import { repliesLost } from './request-errors.ts';
 import type { ExecutorContext, Requester } from './request-executor.ts';
 import { RequestReplies } from './request-replies.ts';
+import { callOnShard, locateShard } from './request-shard.ts';
 import { execBytes, isTransaction } from './request-transaction.ts';
-import { ShardCaller } from './shard-caller.ts';
 import { repliesTooLong } from './too-long-replies.ts';
 import type { UnfinishedReplies } from './unfinished-replies.ts';
 
 const nothing = Buffer.alloc(0);
-/** Their replies don't depend on a shard. */
-const commandsOfNode: ReadonlySet<string> = new Set([
-  ...['CHANGEDKEYS', 'CLIENT', 'COUNTRECEIVERS', 'EVENTTYPES', 'PUBSUB', 'SCRIPT'],
-  ...['BGREWRITEAOF', 'BGSAVE', 'LASTSAVE', 'SAVE'],
-]);
 
 interface ExecutionOptions {
   readonly context: ExecutorContext;
@@ -74,11 +68,10 @@ export class RequestExecution implements Parked, Holder {
   #isCutOff = false;
   /** All executed writes have their records, and the last reply is complete. */
   #canStop = true;
-  /** The shard of the request, and whether some of the slots now belong to another one. */
+  /** The shard of the request when its last part began. */
   #shard = 0;
   /** When the request stops waiting for eviction, monotonic milliseconds; 0: it has not waited. */
   #roomUntilMs = 0;
-  #isDivided = false;
   /** Waits for the shard, or for the next event-loop turn. */
   #waits = false;
   /** The last wait was for memory. */
@@ -138,7 +131,8 @@ export class RequestExecution implements Parked, Holder {
     const { id } = request;
     // Reads can be for several shards. The engine redirects those that this node doesn't lead.
     if (id === undefined) return this.#execute(undefined);
-    const shard = this.#locateShard();
+    const { shard, isDivided } = locateShard(context.engine, request);
+    this.#shard = shard;
     const serving = context.engine.serving(shard);
     if (serving.role === 'elsewhere') {
       this.#failure = 'not-executed';
@@ -149,7 +143,7 @@ export class RequestExecution implements Parked, Holder {
     const found = sessions?.beginRequest(part, context.clock.nowMs()) ?? { kind: 'new' };
     switch (found.kind) {
       case 'new':
-        if (!this.#isDivided) return this.#execute(part);
+        if (!isDivided) return this.#execute(part);
         // Both shards inherited the answers, so nobody has executed these commands.
         this.#abandon(part);
         this.#isPartial = true;
@@ -167,20 +161,6 @@ export class RequestExecution implements Parked, Holder {
       default:
         return unreachable(found);
     }
-  }
-
-  /**
-   * Finds the shard of the request, which can have split since the request was sent. Each split
-   * divides a range of slots, so the first and the last one are enough.
-   */
-  #locateShard(): number {
-    const { context, request } = this.#options;
-    const { shard, firstSlot, lastSlot } = request;
-    const { engine } = context;
-    // Older nodes send no slots. Slot 0 always belongs to shard 0.
-    this.#shard = lastSlot === 0 ? shard : engine.shardOfSlot(firstSlot);
-    this.#isDivided = lastSlot > firstSlot && engine.shardOfSlot(lastSlot) !== this.#shard;
-    return this.#shard;
   }
 
   /** Uses the recorded answer of an earlier attempt. */
@@ -345,45 +325,21 @@ export class RequestExecution implements Parked, Holder {
     return at;
   }
 
-  /**
-   * Runs a command in JavaScript. Its reply is valid if this node leads the shard all the time, and
-   * the shard doesn't split. Some commands only describe the node.
-   */
+  /** Runs a command in JavaScript. Returns false if it must wait. */
   #call(): boolean {
     const { context, request } = this.#options;
-    const { engine, dispatch } = context;
-    const { protocol, database } = request;
-    const shard = this.#locateShard();
-    if (this.#isDivided) {
+    const { shard, isDivided } = locateShard(context.engine, request);
+    this.#shard = shard;
+    if (isDivided) {
       this.#isPartial = true;
       return true;
     }
-    const isForNode = commandsOfNode.has(word(engine.result.arguments[0]));
-    const epoch = epochOf(engine, shard);
-    if (epoch === undefined && !isForNode) {
-      this.#failure = 'not-executed';
-      return true;
-    }
-    const reply = new Reply(protocol);
-    const finish = (): void => {
-      this.#replies.add(reply.bytes());
-      if (isForNode) return;
-      const hasSplit = this.#locateShard() !== shard || this.#isDivided;
-      if (hasSplit || epochOf(engine, shard) !== epoch) this.#failure = 'not-executed';
-    };
-    const isGone = (): boolean => this.#options.requester.isGone;
-    const caller = new ShardCaller({ protocol, shard, database, isGone });
-    const done = dispatch(caller, engine.result, reply);
-    if (done === undefined) {
-      finish();
-      return true;
-    }
-    this.#waits = true;
-    void done.then(() => {
-      finish();
-      this.#resume();
+    this.#waits = !callOnShard(this.#options, shard, (reply) => {
+      if (reply === undefined) this.#failure = 'not-executed';
+      else this.#replies.add(reply);
+      if (this.#waits) this.#resume();
     });
-    return false;
+    return !this.#waits;
   }
 
   /** Returns an error if the last reply can't get its long value, or can't continue. */
@@ -486,10 +442,4 @@ export class RequestExecution implements Parked, Holder {
       requester.onAnswer('executed', this.#replies.joinReplies());
     }
   }
-}
-
-/** Returns undefined if this node doesn't lead the shard. */
-function epochOf(engine: Engine, shard: number): number | undefined {
-  const serving = engine.serving(shard);
-  return serving.role === 'leader' ? serving.epoch : undefined;
 }

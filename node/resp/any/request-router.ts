@@ -24,6 +24,7 @@ import { spareLimits } from '../../runtime/spare-limits.ts';
 import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
+import { IncomingRequests } from './incoming-requests.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
 import { mustAwaitBacklog } from './peer-backlog.ts';
@@ -118,8 +119,7 @@ export class RequestRouter implements Forwarding {
   readonly #room: ReplyRoom;
   /** Requests that other nodes execute, by their numbers. */
   readonly #sent = new Map<RequestConnection, Map<number, RoutedRequest>>();
-  /** Unfinished reads of other nodes, by their numbers, and whether they are cancelled. */
-  readonly #reads = new WeakMap<RequestConnection, Map<number, boolean>>();
+  readonly #incoming: IncomingRequests;
   /** Requests that have no leader at the moment. */
   readonly #waiting: RoutedRequest[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -132,6 +132,7 @@ export class RequestRouter implements Forwarding {
     this.#options = options;
     const { services, random } = options;
     this.services = services;
+    this.#incoming = new IncomingRequests(options);
     this.#kept = new KeptReplies(services.engine);
     this.#room = new ReplyRoom(options.replyBytesMax);
     this.#sessions = new Sessions({ nowMs: services.clock.nowMs, random });
@@ -420,36 +421,7 @@ export class RequestRouter implements Forwarding {
   // Messages of other nodes.
 
   onRequest(from: RequestConnection, number: number, request: ForwardedRequest): void {
-    const { executor, network } = this.#options;
-    const reads = this.#reads.get(from) ?? new Map<number, boolean>();
-    if (reads.has(number)) {
-      reads.set(number, true);
-      return;
-    }
-    if (mustAwaitBacklog(from, request.commands)) {
-      from.answerRequest(number, { outcome: 'not-executed', replies: nothing });
-      network?.requestFlush(from);
-      return;
-    }
-    let isAnswered = false;
-    executor.execute(request, {
-      get isGone() {
-        return from.closed || reads.get(number) === true;
-      },
-      hasBacklog: () => mustAwaitBacklog(from, request.commands),
-      onAnswer: (outcome, replies) => {
-        isAnswered = true;
-        reads.delete(number);
-        if (from.closed) return;
-        from.answerRequest(number, { outcome, replies });
-        network?.requestFlush(from);
-      },
-      onFault: () => {
-        from.answerRequest(number, { outcome: 'fault', replies: nothing });
-        from.flush();
-      },
-    });
-    if (!isAnswered && request.id === undefined) this.#reads.set(from, reads.set(number, false));
+    this.#incoming.serveRequest(from, number, request);
   }
 
   keepsAnswer(from: RequestConnection, { number, bytes, missingBytes }: ArrivingAnswer): boolean {
