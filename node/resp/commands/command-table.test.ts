@@ -2,7 +2,12 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { commands } from '../../engine/redis-commands.ts';
-import { expectReplies, runCommand, withClient } from '../../server/testing/expect-replies.ts';
+import {
+  expectReplies,
+  readRawReply,
+  runCommand,
+  withClient,
+} from '../../server/testing/expect-replies.ts';
 import type { Container } from './command.ts';
 import { commandEntries } from './command-entries.ts';
 import { serverCommands } from './index.ts';
@@ -127,6 +132,18 @@ describe('COMMAND', () => {
         subcommands.map((one) => `${name}|${one.name}`.toLowerCase()),
       );
       expect(names).to.include.members([...wanted, 'script|load', 'xgroup|create', 'module|list']);
+    }));
+
+  it('describes all commands in the current protocol of the client', () =>
+    withClient(async (client) => {
+      for (const protocol of ['2', '3', '2']) {
+        await runCommand(client, 'HELLO', protocol);
+        for (const subcommand of ['INFO', 'DOCS']) {
+          client.command('COMMAND', subcommand);
+          client.command('COMMAND', subcommand, ...commands.map(({ name }) => name));
+          expect(await readRawReply(client)).to.equal(await readRawReply(client));
+        }
+      }
     }));
 
   it('needs the same access level as in Redis', () => {

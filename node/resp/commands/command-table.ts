@@ -1,6 +1,7 @@
 import { Glob } from '../../engine/glob.ts';
 import { commandNumber, commands } from '../../engine/redis-commands.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { Reply } from '../resp-reply.ts';
 import { acl } from './acl.ts';
 import { client } from './client.ts';
 import { cluster } from './cluster.ts';
@@ -37,8 +38,11 @@ const info: Subcommand = {
   arity: -2,
   usage: '[<command-name> ...]',
   help: ['Return details about multiple commands. Without names: about all.'],
-  run: async ({ arguments: given, reply, services: { time } }) => {
-    const entries = given.length === 2 ? table() : given.slice(2).map(entryOf);
+  run: async (call) => {
+    const { arguments: given, reply } = call;
+    if (given.length === 2) return writeAllEntries(call);
+    const { time } = call.services;
+    const entries = given.slice(2).map(entryOf);
     reply.array(entries.length);
     for (const entry of entries) {
       // Some thousand names take longer than a turn should.
@@ -53,9 +57,10 @@ const docs: Subcommand = {
   arity: -2,
   usage: '[<command-name> ...]',
   help: ['Return documentation details about multiple commands. Without names: about all.'],
-  run: ({ arguments: given, reply }) => {
-    const entries =
-      given.length === 2 ? table() : given.slice(2).flatMap((name) => entryOf(name) ?? []);
+  run: (call) => {
+    const { arguments: given, reply } = call;
+    if (given.length === 2) return writeAllDocs(call);
+    const entries = given.slice(2).flatMap((name) => entryOf(name) ?? []);
     // A repeated name would multiply the work.
     writeDocs(reply, [...new Set(entries)]);
   },
@@ -156,13 +161,25 @@ export const commandTable: Container = {
   subcommands: self.subcommands,
   run: (call) => {
     if (call.arguments.length > 1) return self.run(call);
-    call.reply.array(table().length);
-    for (const entry of table()) {
-      writeEntry(call.reply, entry);
-    }
-    return undefined;
+    return writeAllEntries(call);
   },
 };
+
+const writeAllDocs = encodeOnce((reply) => writeDocs(reply, table()));
+const writeAllEntries = encodeOnce((reply) => {
+  reply.array(table().length);
+  for (const entry of table()) writeEntry(reply, entry);
+});
+
+/** Encoding the whole table takes milliseconds, and many clients ask for it when they connect. */
+function encodeOnce(write: (reply: Reply) => void): (call: Call) => undefined {
+  const encoded = { 2: new Reply(2), 3: new Reply(3) };
+  return ({ connection, reply }) => {
+    const kept = encoded[connection.client.protocol];
+    if (kept.bytes().length === 0) write(kept);
+    reply.raw(kept.bytes());
+  };
+}
 
 let entries: readonly Entry[] | undefined;
 
