@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { ErrorReason } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { ScanRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { UserDirectory } from '../access/user-directory.ts';
+import { collectGarbage } from '../runtime/process-memory.ts';
 import { CallMemory } from './call-memory.ts';
 import type { CallError } from './calls.ts';
 import { runScan } from './scan-stream.ts';
@@ -64,8 +63,7 @@ describe('scans with a slow pattern', () => {
     const ended = runScan(context as never, call as never);
     const onSent = await written.promise;
     await nextTurn();
-    setFlagsFromString('--expose-gc');
-    runInNewContext('gc()');
+    collectGarbage();
     expect(values.map((value) => value.deref()?.length)).to.deep.equal([undefined]);
     onSent();
     await ended;

@@ -1,15 +1,9 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { collectGarbage } from '../runtime/process-memory.ts';
 import { keyValueService } from './key-value-service.ts';
-
-function collectGarbage(): void {
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
-}
 
 describe('an open stream of batches', () => {
   it('shares one listener for the shutdown with all others', async () => {

@@ -11,7 +11,6 @@ export interface ProcessMemory {
 
 export function observeProcessMemory(limitBytes: number): ProcessMemory {
   let residentBytes = 0;
-  let collect: NodeJS.GCFunction | undefined;
   return {
     freeBytes: () => {
       try {
@@ -21,16 +20,19 @@ export function observeProcessMemory(limitBytes: number): ProcessMemory {
       }
       return limitBytes - residentBytes;
     },
-    collectGarbage: () => {
-      collect ??= exposeCollector();
-      collect();
-      // V8 frees buffers in the background. The next collection waits for that, and a minor one is much shorter.
-      collect({ type: 'minor' });
-    },
+    collectGarbage,
   };
 }
 
-function exposeCollector(): NodeJS.GCFunction {
-  setFlagsFromString('--expose-gc');
-  return runInNewContext('gc') as NodeJS.GCFunction;
+let collect: NodeJS.GCFunction | undefined;
+
+/** See `ProcessMemory`. The process needs no option `--expose-gc`. */
+export function collectGarbage(): void {
+  if (collect === undefined) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('gc') as NodeJS.GCFunction;
+  }
+  collect();
+  // V8 frees buffers in the background. The next collection waits for that, and a minor one is much shorter.
+  collect({ type: 'minor' });
 }
