@@ -183,12 +183,16 @@ export class Sessions {
     return true;
   }
 
-  /** Records the answer of a write that changed nothing, and saw only committed data. It is final at once. */
-  deferAnswer(id: RequestId, result: Uint8Array): void {
+  /**
+   * Records the answer of a write that changed nothing, and saw only committed data. It is final at once.
+   * Without a result, a repetition of the request is refused.
+   */
+  deferAnswer(id: RequestId, result: Uint8Array | undefined): void {
     const key = sessionKey(id.session);
     if (this.#pending.get(key)?.get(id.number) !== 'begun') return;
     this.#clearPending(key, id.number);
-    this.#deferRecord({ ...id, key, result: this.keepsAnswer(result) ? result : undefined });
+    const isKept = result !== undefined && this.keepsAnswer(result);
+    this.#deferRecord({ ...id, key, result: isKept ? result : undefined });
   }
 
   #deferRecord(record: SessionRecord): void {

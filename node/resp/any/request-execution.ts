@@ -51,6 +51,8 @@ export class RequestExecution implements Parked, Holder {
   readonly #replies = new RequestReplies();
   /** Number of parts with a record. */
   #recorded = 0;
+  /** A script or a transaction has published since the last record. */
+  #hasUnrecordedMessages = false;
   /** This attempt has executed a part. */
   #hasExecuted = false;
   /** A part is committed, so a refused batch can't undo the whole request. */
@@ -204,7 +206,7 @@ export class RequestExecution implements Parked, Holder {
     const valueBytes = stop === Stop.LongValue ? engine.result.length : 0;
     const error = this.#checkGrowth(valueBytes, continues);
     if (stop === Stop.LongValue) this.#takeLongValue({ fits: error === undefined });
-    this.#options.context.pubsub.publishKept();
+    if (context.pubsub.publishKept()) this.#hasUnrecordedMessages = true;
     const held = batches.hold(this);
     this.#batches += held;
     if (error !== undefined) {
@@ -370,7 +372,8 @@ export class RequestExecution implements Parked, Holder {
     const shard = this.#shard;
     const isAlone = !context.isReplicated(shard);
     if (!isUncommitted && !isAlone) {
-      this.#abandon(id);
+      if (this.#hasUnrecordedMessages) this.#endAfterMessages(id);
+      else this.#abandon(id);
       return;
     }
     const result = this.#replies.encodeRecord(this.#at);
@@ -384,7 +387,20 @@ export class RequestExecution implements Parked, Holder {
     this.#markRecorded();
   }
 
+  /**
+   * Keeps a repetition from publishing again. The leader can forget a record without writes, which would shift
+   * the numbers of later parts. So no attempt continues behind it.
+   */
+  #endAfterMessages(id: RequestId): void {
+    const { context, request } = this.#options;
+    this.#isPartial ||= this.#at < request.commands.length;
+    const result = this.#isPartial ? undefined : this.#replies.encodeRecord(this.#at);
+    context.sessions(this.#shard)?.deferAnswer(id, result);
+    this.#markRecorded();
+  }
+
   #markRecorded(): void {
+    this.#hasUnrecordedMessages = false;
     this.#recorded++;
     this.#replies.markRecorded(this.#at);
   }

@@ -432,7 +432,7 @@ export class RequestRouter implements Forwarding {
     const isRead = !routed.request.writes;
     if (this.#options.spare.canGrow({ bytes, missingBytes, isRead })) return true;
     sent?.delete(number);
-    // The leader keeps no long answer. If no key has changed, it would run the commands again, including PUBLISH.
+    // The leader keeps no long answer.
     if (isRead) this.#awaitRoom(routed, bytes);
     else this.#fail(routed, repliesLost);
     return false;

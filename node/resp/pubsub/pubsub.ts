@@ -160,12 +160,12 @@ export class PubSub {
 
   /**
    * Publishes the messages of the engine's last call, as soon as the writes of the call are committed. Call this
-   * directly after `execute`. `client`: the client of this node that has published them.
+   * directly after `execute`. `client`: the client of this node that has published them. Returns whether there are any.
    */
-  publishKept(client?: Client): void {
+  publishKept(client?: Client): boolean {
     const { engine, batches } = this.#options;
     const kept = engine.keptMessages.takeMessages();
-    if (kept.length === 0) return;
+    if (kept.length === 0) return false;
     if (client !== undefined) client.publishes = true;
     let isKept = true;
     const holder = {
@@ -176,6 +176,7 @@ export class PubSub {
     };
     let waiting = batches.hold(holder);
     if (waiting === 0) this.#publishAll(kept);
+    return true;
   }
 
   #publishAll(kept: readonly Publication[]): void {
