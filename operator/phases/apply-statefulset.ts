@@ -8,8 +8,36 @@ import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
 import { findLosses } from '../plan/lost-shards.ts';
+import { imageOf } from '../plan/node-image.ts';
+import { findBlockingNode } from '../plan/plan-replacement.ts';
+import { remainingNodes } from '../plan/remaining-nodes.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
+import type { PodTemplate } from '../specs/pod-template.ts';
+import { buildStatefulSet } from '../specs/statefulset.ts';
 import { hasSameClaims, makesClaims } from '../specs/volumes.ts';
+import { templateOf } from './choose-pod-template.ts';
+
+/**
+ * While pods get their first volumes, the controller can't create pods behind one that has none. The rollout
+ * needs these pods to keep enough copies. So the StatefulSet has no claims until they exist.
+ */
+export function buildNextStatefulSet(
+  context: Context,
+  template: PodTemplate,
+  replicas: number,
+): KubernetesObject {
+  const { cluster, observed, resolved } = context;
+  const nodes = remainingNodes(observed).filter(({ ordinal }) => ordinal < replicas);
+  if (findBlockingNode(nodes, template)?.blocksOthers !== true || areVolumesNeeded(context)) {
+    return buildStatefulSet(cluster, { template, replicas, persistence: resolved.persistence });
+  }
+  const inMemory = { ...context, resolved: { ...resolved, persistence: undefined } };
+  return buildStatefulSet(cluster, {
+    template: templateOf(inMemory, imageOf(context)),
+    replicas,
+    persistence: undefined,
+  });
+}
 
 /** Returns undefined while there is no StatefulSet with the wanted claims. */
 export async function applyStatefulSet(

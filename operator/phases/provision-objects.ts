@@ -29,10 +29,9 @@ import type { PeerSecret } from '../specs/peer-secret.ts';
 import { buildDisruptionBudget } from '../specs/pod-disruption-budget.ts';
 import { buildRole, buildRoleBinding, buildServiceAccount } from '../specs/rbac.ts';
 import { buildClientService, buildNodeService, listExternalServices } from '../specs/services.ts';
-import { buildStatefulSet } from '../specs/statefulset.ts';
 import { isOwnClaim } from '../specs/volumes.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
-import { applyStatefulSet } from './apply-statefulset.ts';
+import { applyStatefulSet, buildNextStatefulSet } from './apply-statefulset.ts';
 import { checkCertificates, checkKeptCertificates } from './check-certificates.ts';
 import { isSeedNeeded, templateOf } from './choose-pod-template.ts';
 import { describeVolumes } from './describe-volumes.ts';
@@ -69,10 +68,7 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
   // Only pods can read the volumes, which may have the data of shards without a Lease.
   const mayWait = observed.statefulSet === undefined && resolved.persistence === undefined;
   if (findings.shardsWithoutLease.size > 0 && mayWait) return;
-  const wanted = buildStatefulSet(cluster, {
-    ...{ template, persistence: resolved.persistence },
-    replicas: await countPods(context),
-  });
+  const wanted = buildNextStatefulSet(context, template, await countPods(context));
   const statefulSet = await applyStatefulSet(context, wanted);
   if (statefulSet === undefined) return;
   findings.statefulSet = statefulSet;

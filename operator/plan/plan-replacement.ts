@@ -104,6 +104,7 @@ function describeRollout(observed: Observed, options: ReplacementOptions): Rollo
 /** Replaces an old pod without which new pods can't start or become ready. */
 function planRepair(observed: Observed, rollout: Rollout): Replacement | undefined {
   const { blocking, names: outdated } = rollout;
+  // This only takes effect while shards are lost. Otherwise `buildNextStatefulSet` lets the missing pods start first.
   if (blocking?.blocksOthers === true && !holdsOnlyCopy(observed, blocking.node.name)) {
     return { kind: 'replace', node: blocking.node, outdated };
   }
@@ -204,7 +205,7 @@ function keepsVolume(observed: Observed, node: ObservedNode, template: PodTempla
  * and stops after a batch with a failure. So pods must get their volumes in the order of their ordinals.
  * `blocksOthers`: the controller can't create a missing pod before this one is replaced.
  */
-function findBlockingNode(nodes: readonly ObservedNode[], template: PodTemplate) {
+export function findBlockingNode(nodes: readonly ObservedNode[], template: PodTemplate) {
   if (!usesVolume(template.spec)) return undefined;
   const node = nodes.find(({ pod }) => pod !== undefined && !usesVolume(pod.spec));
   if (node === undefined) return undefined;

@@ -2,7 +2,7 @@
  * A client of the API server without a network, for many simulated reconciles. A test decides about
  * the fault of each write.
  */
-import { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
+import { type DeleteOptions, KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { KubernetesError } from '@r-db/kubernetes/kubernetes-error.ts';
 import type { KubernetesObject, ObjectReference, Resource } from '@r-db/kubernetes/resources.ts';
 import { type FakeObjects, FakeStatus, type Json } from '@r-db/kubernetes/testing/fake-objects.ts';
@@ -77,12 +77,17 @@ export class MemoryClient extends KubernetesClient {
   override async delete(
     resource: Resource,
     reference: ObjectReference,
-    preconditions: { readonly uid?: string; readonly resourceVersion?: string } = {},
+    { propagationPolicy, ...preconditions }: DeleteOptions = {},
   ): Promise<void> {
     const { namespace, name = '' } = reference;
     if (this.#options.objects.get(resource, namespace, name) === undefined) return;
     await this.#write(() =>
-      this.#options.objects.delete(resource, this.#find(resource, reference), preconditions),
+      this.#options.objects.delete(
+        resource,
+        this.#find(resource, reference),
+        preconditions,
+        propagationPolicy,
+      ),
     );
   }
 
