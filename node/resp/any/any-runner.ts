@@ -257,7 +257,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       },
     });
     request.begin();
-    // It reads nothing that a client can cache, and messages must not wait for it.
+    // Messages must not wait for it. The request repeats those about its own keys.
     client.awaitsReplies = false;
     running.isHere = false;
     return this.blocked === 'waiting' ? 0 : 1;

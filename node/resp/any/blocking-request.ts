@@ -9,6 +9,7 @@ import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
+import { listReadKeys } from '../tracking/client-tracking.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
 import type { CommandReader } from './command-reader.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
@@ -78,6 +79,8 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   #isSent = false;
   /** The revision of the rights that permit the command. A check costs more than an attempt. */
   #checkedRights: number;
+  /** How often the client was notified about cached keys before this command. */
+  readonly #notifications: number | undefined;
 
   constructor(options: BlockingOptions) {
     const { client, context } = options.runner;
@@ -86,6 +89,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     this.database = client.database;
     this.queue = options.queue;
     this.#checkedRights = client.user.revision;
+    this.#notifications = client.tracking?.notifications;
     // The leader refuses invalid numbers.
     const { timeoutMs } = options;
     this.untilMs =
@@ -208,6 +212,10 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
 
   #finish(replies: Uint8Array): void {
     const { memory, runner, onReplies } = this.#options;
+    const { tracking } = runner.client;
+    if (tracking?.remembersReads === true && tracking.notifications !== this.#notifications) {
+      runner.context.tracking.invalidateForgotten(runner.output, listReadKeys(this.command));
+    }
     memory.free();
     runner.client.waiting = undefined;
     runner.context.waiting.remove(this);

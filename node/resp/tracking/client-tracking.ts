@@ -1,7 +1,7 @@
 /** What CLIENT TRACKING has set for one client, and which of its commands read keys that it can cache. */
 import { type CommandRow, canWrite } from '../../engine/command-table/command-row.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import type { CommandReader } from '../any/command-reader.ts';
+import { CommandReader } from '../any/command-reader.ts';
 import { fits } from '../commands/command.ts';
 import { isKey, keysOf } from '../commands/command-keys.ts';
 
@@ -31,6 +31,8 @@ export class ClientTracking {
   isRedirectBroken = false;
   /** CLIENT CACHING was called: the opposite of the mode applies to the next command or transaction. */
   isCachingSet = false;
+  /** How often the client was notified. */
+  notifications = 0;
   /** Memory of the queued keys at the last call of `limitQueued`. */
   queuedBytes = 0;
   /** Keys of the commands that wait for EXEC. */
@@ -113,6 +115,14 @@ function keysRead(row: CommandRow, reader: CommandReader): ReadKeys {
   return row.flags.includes('readonly') || row.group === 'scripting'
     ? listKeys(row, reader)
     : nothing;
+}
+
+/** Returns the keys that one whole command reads. */
+export function listReadKeys(command: Uint8Array): ReadKeys {
+  const reader = new CommandReader();
+  reader.read(command, 0, command.length);
+  const row = reader.row();
+  return row === undefined ? nothing : keysRead(row, reader);
 }
 
 /** Returns the keys that the command in the reader can change. */

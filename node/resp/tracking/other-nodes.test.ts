@@ -1,7 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
+import { readRawReply, readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import { type Served, serveResp } from '../../server/testing/serve-resp.ts';
@@ -45,6 +45,22 @@ describe('CLIENT TRACKING on the port any', () => {
         expect(await runCommand(tracker, 'PING')).to.deep.equal(['invalidate', [key]]);
       }
     }
+  });
+
+  it('repeats a message that has overtaken the reply of a waiting read', async () => {
+    await using served = await serveAny(2, { shards: 1 });
+    await using tracker = await RawClient.connect(served.ports[1] ?? 0);
+    await using writer = await RawClient.connect(served.ports[0] ?? 0);
+    await runCommand(tracker, 'HELLO', '3');
+    await tracker.expect(['CLIENT', 'TRACKING', 'ON'], '+OK\r\n');
+    tracker.command('XREAD', 'BLOCK', '0', 'STREAMS', 'k', '5');
+    while (served.nodes[1]?.statistics.sum('blockedClients') === 0) await wait(1);
+    await runCommand(writer, 'XADD', 'k', '1', 'field', 'early');
+    expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
+    await runCommand(writer, 'XADD', 'k', '6', 'field', 'awaited');
+    expect(await readRawReply(tracker)).to.contain('awaited');
+    await runCommand(writer, 'DEL', 'k');
+    expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
   });
 
   it('lets clients drop everything after a lost connection between nodes', async () => {

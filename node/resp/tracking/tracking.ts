@@ -170,6 +170,15 @@ export class Tracking {
     for (const key of keys) if (this.#keys.has(key, who.client.id)) this.#addFor(who, key);
   }
 
+  /** A message has overtaken the reply to a read, and can have ended the tracking of its keys. So they get another one. */
+  invalidateForgotten(who: Subscriber, keys: ReadKeys): void {
+    if (keys === 'many') {
+      this.#unsent.set(who, 'all');
+      return;
+    }
+    for (const key of keys) if (!this.#keys.has(key, who.client.id)) this.#addFor(who, key);
+  }
+
   /** Counts the names that the client's open transaction will read. Call it after the client's commands have run. */
   countQueued({ tracking }: Subscriber['client']): void {
     if (tracking === undefined) return;
@@ -267,6 +276,7 @@ export class Tracking {
     const { client } = who;
     const { tracking, protocol } = client;
     if (tracking === undefined) return;
+    tracking.notifications++;
     const { redirect } = tracking.options;
     if (redirect === 0) {
       // In RESP2, the client could not distinguish the message from a reply.
