@@ -19,7 +19,7 @@ import {
 import { requireOperator } from '../support/operator.ts';
 import { deleteVolumes, makeVolumes, persistence } from '../support/volumes.ts';
 
-const stored = { namespace: 'e2e-volumes', name: 'sleepy', nodes: 4, shards: 12 };
+const stored = { namespace: 'e2e-volumes', name: 'sleepy', nodes: 5, shards: 12 };
 const { namespace, name } = stored;
 const cluster = { ...stored, replicationFactor: 3 };
 const againMs = 180_000;
@@ -80,10 +80,15 @@ describe('a cluster with volumes', function volumes() {
       )
     ).map(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync']);
 
-  it('gets them while it serves', async () => {
-    await patch({ persistence });
+  it('gets them while it serves and grows', async () => {
+    await patch({ persistence, nodes: 4 });
+    await waitUntil('each pod has a claim', againMs, async () => {
+      const copies = (await inSyncSets()).map((members = '') => members.split(',').length);
+      expect(Math.min(...copies), 'copies in sync').to.be.at.least(2);
+      return (await claims()).length === 4;
+    });
     await ready();
-    expect(await claims()).to.deep.equal([0, 1, 2].map((ordinal) => `data-${name}-${ordinal}`));
+    expect(await claims()).to.deep.equal([0, 1, 2, 3].map((ordinal) => `data-${name}-${ordinal}`));
     const pods = await nodePods(namespace, name);
     for (const pod of pods) expect(JSON.stringify(pod)).to.contain('persistentVolumeClaim');
     await expectAll('first');
@@ -106,13 +111,13 @@ describe('a cluster with volumes', function volumes() {
     await expectAll('second');
   });
 
-  it('gets a volume for a new node, and loses that of a node that leaves', async () => {
-    await patch({ nodes: 4 });
+  it('gets a volume for a new node, and loses those of nodes that leave', async () => {
+    await patch({ nodes: 5 });
     await ready();
-    expect(await claims()).to.have.length(4);
+    expect(await claims()).to.have.length(5);
     await patch({ nodes: 3 });
     await ready();
-    await waitUntil('the volume is gone', againMs, async () => (await claims()).length === 3);
+    await waitUntil('the volumes are gone', againMs, async () => (await claims()).length === 3);
     await expectAll('second');
   });
 
