@@ -44,6 +44,7 @@ describe('INFO', () => {
       await runCommand(client, 'CLIENT', 'NOSUCH');
       const fields = fieldsOf((await runCommand(client, 'INFO', 'everything')) as string);
       expect(fields.get('connected_clients')).to.equal('1');
+      expect(fields).to.include.keys('used_cpu_sys_children', 'used_cpu_user_children');
       expect(fields.get('db0')).to.equal('keys=1,expires=0,avg_ttl=0');
       await client.expect(['SET', 'short', 'x', 'EX', '100'], '+OK\r\n');
       const later = String(await runCommand(client, 'INFO', 'keyspace'));

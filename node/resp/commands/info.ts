@@ -96,6 +96,9 @@ const sections: Readonly<Record<string, (services: Services, view: InfoView) => 
     return [
       ['used_cpu_sys', (system / 1e6).toFixed(6)],
       ['used_cpu_user', (user / 1e6).toFixed(6)],
+      // A node starts no other processes, but dashboards expect these fields.
+      ['used_cpu_sys_children', '0.000000'],
+      ['used_cpu_user_children', '0.000000'],
     ];
   },
   Commandstats: commandFields,
