@@ -19,9 +19,17 @@ import { ApiError, eachBounded } from '../object-api.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 
-/** Returns false if a shard could lose its last copy. The next reconcile then decides again. */
-export async function confirmSurvival(context: Context, node: string): Promise<boolean> {
-  const shards = (await listLeases(context, 'Shard')).map(parseShardLease);
+/**
+ * Returns false if a shard could lose its last copy. The next reconcile then decides again.
+ * `lostLeases`: names of the Leases of shards whose data no process has any more.
+ */
+export async function confirmSurvival(
+  context: Context,
+  node: string,
+  lostLeases: ReadonlySet<string> = new Set(),
+): Promise<boolean> {
+  const leases = await listLeases(context, 'Shard');
+  const shards = leases.filter(({ name }) => !lostLeases.has(name)).map(parseShardLease);
   const others: (readonly Member[])[] = [];
   for (const shard of shards) {
     if (!shard.ok) return false;

@@ -10,6 +10,7 @@ import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan
 import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
+import { findNodeToMount } from './mount-needed-volumes.ts';
 import { canRecreatePod, recreatePod } from './recreate-pod.ts';
 
 export async function replaceNextPod(context: Context): Promise<void> {
@@ -27,7 +28,11 @@ export async function replaceNextPod(context: Context): Promise<void> {
     planned.kind === 'evacuate' && findings.placement?.stuckEvacuation !== undefined
       ? replaceOnlyCopy(observed, planned.node, { template, outdated: planned.outdated })
       : planned;
-  findings.replacement = spareLeavingPods(context, replacement);
+  const toMount = await findNodeToMount(context, template);
+  findings.replacement =
+    toMount === undefined || planned.kind === 'done'
+      ? spareLeavingPods(context, replacement)
+      : { kind: 'replace', node: toMount, outdated: planned.outdated };
   if (findings.replacement.kind !== 'replace' || cluster.spec.paused || statefulSet === undefined) {
     return;
   }
@@ -43,7 +48,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const isStored =
     findings.replacement.isOnlyStored === true &&
     context.figures?.nodes.get(name)?.isDiskFailing !== true;
-  const mustSurvive = !accepted && !isStored;
+  const mustSurvive = !accepted && !isStored && toMount === undefined;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;
   await recreatePod(context, pod, {
     reason: 'ReplacingNode',

@@ -6,6 +6,7 @@ import { describe, it } from 'mocha';
 import { observeCluster } from '../observe-cluster.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { minInSync, settingIn } from '../specs/config-map.ts';
+import { makesClaims, usesVolume } from '../specs/volumes.ts';
 import { type SpecChange, World, type WorldApi } from '../testing/world.ts';
 import { LaggingView } from './lagging-view.ts';
 import { MemoryClient } from './memory-client.ts';
@@ -130,3 +131,40 @@ for (const [name, template] of Object.entries(templates)) {
     });
   }
 }
+
+describe('while the StatefulSet has no claims because a pod is missing,', function () {
+  this.timeout(60_000);
+  const cases = [
+    { copies: 1, ended: ['demo-0'] },
+    { copies: 1, ended: ['demo-0', 'demo-1'] },
+    { copies: 2, ended: ['demo-0', 'demo-1'] },
+  ];
+
+  for (const { copies, ended } of cases) {
+    it(`shards with ${copies} copies continue from volumes after the end of ${ended}`, async () => {
+      const cluster = new SlowCluster(size(3, copies));
+      const { world } = cluster;
+      const { Pod, StatefulSet } = resourceTypes;
+      await cluster.runUntilReady();
+      world.editSpec({ persistence });
+      for (let step = 0; step < 100 && !usesVolume(world.find(Pod, 'demo-1')?.spec); step++) {
+        await cluster.runStep();
+      }
+      world.kubernetes.refused.set('demo-3', 'exceeded quota');
+      world.editSpec({ nodes: 4 });
+      for (let step = 0; step < 12; step++) await cluster.runStep();
+      expect(makesClaims(world.find(StatefulSet, 'demo'))).to.equal(false);
+      for (const name of ended) {
+        world.tools.history.recordEndedPod(world.get(Pod, name).metadata.uid ?? '');
+        world.kubernetes.removePod(name);
+      }
+      world.kubernetes.refused.clear();
+      // Any change wakes the controller, which is faster than the operator.
+      world.edit(StatefulSet, 'demo', (set) => ({ ...set, status: {} }), 'status');
+      world.kubernetes.act();
+      expect(usesVolume(world.get(Pod, 'demo-0').spec)).to.equal(false);
+      await cluster.runUntilReady();
+      expect(world.eventReasons()).to.include('ShardsRecovered');
+    });
+  }
+});
