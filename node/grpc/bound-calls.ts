@@ -33,7 +33,6 @@ import {
   connectionWindowBytes,
   headersBytesMax,
 } from './limits.ts';
-import { markCounted } from './refused-calls.ts';
 import { RequestMemory } from './request-memory.ts';
 import { resetStream } from './reset-stream.ts';
 import { noRoomError, toStatus } from './status.ts';
@@ -114,7 +113,7 @@ export function boundCall(
     return refusal;
   }
   attachShare(metadata, share);
-  markCounted(stream);
+  attachShare(stream, share);
   const watchUnsent = countAnswerBytes(stream, share, closeConnection);
   stream.once('close', () => {
     share.close();

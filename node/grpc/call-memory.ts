@@ -40,7 +40,7 @@ export class CallMemory {
   readonly #calls = new Set<CallShare>();
   #bytes = 0;
   #readBytes = 0;
-  #openedCalls = 0;
+  #streams = 0;
   /** The garbage of ended and refused calls has no share, so the memory of the process is measured, too. */
   #isProcessFull = false;
   #searchAgainMs = 0;
@@ -69,8 +69,8 @@ export class CallMemory {
 
   /** Whether the process has memory to encode a value of `countRead`. The counted bytes miss the garbage of ended calls. */
   canEncode(bytes: number): boolean {
-    // The other values of this turn are not encoded yet.
-    const missingBytes = serverLimits.messageCopies * (this.#readBytes - bytes);
+    // This value and the others of this turn are not encoded yet. Their copies must leave the reserve free.
+    const missingBytes = serverLimits.messageCopies * this.#readBytes;
     return this.#options.spare?.canGrow({ bytes, missingBytes, isRead: true }) ?? true;
   }
 
@@ -94,11 +94,14 @@ export class CallMemory {
     });
   }
 
+  /** Call this for each stream of HTTP/2. Those that never become calls leave garbage, too. */
+  countStream(): void {
+    if (++this.#streams % measuredCalls !== 0) return;
+    this.#isProcessFull = this.#options.spare?.keepReserve() === false;
+  }
+
   /** Registers a new call. Returns undefined if there is no room for it. */
   openCall(headerBytes: number, call: Cuttable): CallShare | undefined {
-    if (++this.#openedCalls % measuredCalls === 0) {
-      this.#isProcessFull = this.#options.spare?.keepReserve() === false;
-    }
     if (this.#isProcessFull && this.#calls.size >= measuredCalls) return undefined;
     const share = new CallShare(this, call);
     this.#calls.add(share);

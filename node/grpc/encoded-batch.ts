@@ -14,6 +14,7 @@ import type { Outcome } from '../replication/batches.ts';
 import { runBatch, type WaitLimit } from './batch.ts';
 import { decodeRequest } from './bounded-reader.ts';
 import { CallError } from './calls.ts';
+import { writtenBytesOf } from './encode-message.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { answerBytesMax, batchNumbersMax, commitMsMax } from './limits.ts';
 import { PendingCommits } from './pending-commits.ts';
@@ -137,5 +138,5 @@ async function awaitCommits(
 }
 
 function encodeAnswer(results: OperationResult[]): Uint8Array {
-  return BatchResponse.encode({ results }).finish();
+  return writtenBytesOf(BatchResponse.encode({ results }));
 }

@@ -192,6 +192,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   http2ServerOf(server).on('session', (session) => {
     places.watchSession(session);
     floods.watchSession(session);
+    session.on('stream', () => memory.countStream());
     const socket = places.findSocket(session.socket);
     if (socket === undefined) return;
     sockets.set(session, socket);

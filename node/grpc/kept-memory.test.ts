@@ -6,6 +6,7 @@ import {
   BatchRequest,
   type BatchResponse,
   GetRequest,
+  ScanRequest,
   SetRequest,
 } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
@@ -81,13 +82,29 @@ describe('the memory that a gRPC client makes a node keep', () => {
     await callUnary(keyValue, keyValue.set, SetRequest.fromPartial({ key, value: key }));
     const read = callUnary(keyValue, keyValue.get, GetRequest.fromPartial({ key }));
     expect(await read.then(String, String)).to.contain('RESOURCE_EXHAUSTED');
+    const pages = keyValue.scan(ScanRequest.fromPartial({})).toArray();
+    expect(await pages.then(String, String)).to.contain('RESOURCE_EXHAUSTED');
   });
 
   it('is limited to a few calls while the process is full', () => {
     const memory = new CallMemory({ bytesMax: 100 * MiB, monotonicMs: () => 0, spare: noSpare });
     const call = { waitsForClient: () => false, cutOff: () => {} };
-    const shares = Array.from({ length: 1000 }, () => memory.openCall(0, call));
+    const shares = Array.from({ length: 1000 }, () => {
+      memory.countStream();
+      return memory.openCall(0, call);
+    });
     expect(shares.filter(Boolean)).to.have.length(measuredCalls);
+  });
+
+  it('is also measured after streams that never become calls', async () => {
+    let measurements = 0;
+    await using node = await startNode({
+      spare: { ...noSpare, keepReserve: () => ++measurements > 0 },
+    });
+    for (let count = 0; count < measuredCalls; count++) {
+      await once(node.openCall('Unknown').end().resume(), 'close');
+    }
+    expect(measurements).to.equal(1);
   });
 
   it('includes the objects of a stream', async () => {

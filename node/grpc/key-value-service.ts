@@ -8,13 +8,19 @@ import type {
 } from '@grpc/grpc-js';
 import { Consistency } from '@r-db/proto/generated/rdb/v1/common.ts';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
-import { KeyValueService, type OperationResult } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import {
+  GetResponse,
+  KeyValueService,
+  type OperationResult,
+  ScanResponse,
+} from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { listenForAbort } from './abort-listeners.ts';
 import type { RequestCase } from './accept-operation.ts';
 import { userOf } from './authorize.ts';
 import { runBatch } from './batch.ts';
 import { decodeRequest } from './bounded-reader.ts';
 import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
+import { encodeOnce } from './encode-message.ts';
 import { runEncodedBatch } from './encoded-batch.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { holdCall } from './held-calls.ts';
@@ -38,7 +44,11 @@ const defaultOptions = {
 
 /** The definition of the service. Batches and their answers are bytes, because the engine decodes and encodes them. */
 export const encodedKeyValueService = {
-  ...decodeLater(KeyValueService),
+  ...decodeLater({
+    ...KeyValueService,
+    get: encodeOnce(KeyValueService.get, GetResponse),
+    scan: encodeOnce(KeyValueService.scan, ScanResponse),
+  }),
   batch: keepEncoded(KeyValueService.batch),
   stream: keepEncoded(KeyValueService.stream),
 };

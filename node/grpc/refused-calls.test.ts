@@ -3,8 +3,10 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import type { CallShare } from './call-memory.ts';
+import { attachShare } from './held-calls.ts';
 import { refusedCallsMax, refusedCallsOfConnection } from './limits.ts';
-import { markCounted, RefusedCalls } from './refused-calls.ts';
+import { RefusedCalls } from './refused-calls.ts';
 
 async function openCalls(refused: RefusedCalls, count: number, { isCounted = false } = {}) {
   let isClosed = false;
@@ -14,7 +16,7 @@ async function openCalls(refused: RefusedCalls, count: number, { isCounted = fal
   const session = { destroy };
   const streams = Array.from({ length: count }, () => {
     const stream = Object.assign(new EventEmitter(), { session }) as unknown as ServerHttp2Stream;
-    if (isCounted) markCounted(stream);
+    if (isCounted) attachShare(stream, {} as CallShare);
     refused.watchStream(stream);
     return stream;
   });

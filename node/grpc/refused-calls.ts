@@ -3,15 +3,8 @@
  * errors are sent, and hundreds of connections can begin calls much faster.
  */
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
+import { hasShare } from './held-calls.ts';
 import { refusedCallsMax, refusedCallsOfConnection } from './limits.ts';
-
-const countedKey = Symbol('counted');
-type Stream = ServerHttp2Stream & { [countedKey]?: true };
-
-/** The call has a share. */
-export function markCounted(stream: Stream): void {
-  stream[countedKey] = true;
-}
 
 export class RefusedCalls {
   readonly #ofSessions = new WeakMap<Http2Session, number>();
@@ -19,14 +12,14 @@ export class RefusedCalls {
   #count = 0;
 
   /** Whether the connection is about to close. Its other calls of the same packet must not get objects in grpc-js. */
-  isClosing({ session }: Stream): boolean {
+  isClosing({ session }: ServerHttp2Stream): boolean {
     return session !== undefined && this.#closing.has(session);
   }
 
   /** Call this for each new stream, after grpc-js has handled it. It can close the connection. */
-  watchStream(stream: Stream): void {
+  watchStream(stream: ServerHttp2Stream): void {
     const { session } = stream;
-    if (stream[countedKey] === true || session === undefined) return;
+    if (hasShare(stream) || session === undefined) return;
     const own = this.#changeCount(session, 1);
     // Node.js keeps a closed stream until the end of the turn.
     stream.once('close', () => setImmediate(() => this.#changeCount(session, -1)));

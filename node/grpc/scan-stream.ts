@@ -84,18 +84,21 @@ export async function runScan(context: GrpcContext, call: ScanCall): Promise<voi
   }
 }
 
-/** A slow pattern holds its page for many turns, so the page counts as memory of calls meanwhile. */
+/** The page counts as memory of calls, because it can have a long value, and a slow pattern holds it for many turns. */
 async function matchPage(
   { memory, time }: GrpcContext,
   { entries }: ScanResult,
   { match }: ScanOptions,
   isGone: () => boolean,
 ): Promise<ScanResult['entries']> {
-  if (!entries.some(({ undecided }) => undecided)) return entries;
+  const isDecided = !entries.some(({ undecided }) => undecided);
   const bytes = entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
   memory.countRead(bytes);
   try {
-    if (memory.hasRoom) return await matchingEntries(entries, match, { time, isGone });
+    if (memory.canEncode(bytes)) {
+      if (isDecided) return entries;
+      if (memory.hasRoom) return await matchingEntries(entries, match, { time, isGone });
+    }
     const message = 'the memory for gRPC calls has no room for this page, try again later';
     throw new CallError(operationError('OVERLOADED', message, { retryAfterMs }));
   } finally {

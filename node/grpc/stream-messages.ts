@@ -2,6 +2,7 @@
 import { type BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { StreamResponse } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import { writtenBytesOf } from './encode-message.ts';
 
 /** Numbers of the fields of `StreamRequest` and `StreamResponse`. */
 const fields = { batch: 1, tag: 2, timeoutMs: 3 } as const;
@@ -33,5 +34,5 @@ export function encodeStreamAnswer(answer: Uint8Array | OperationError, tag: big
   }
   const writer = new BinaryWriter();
   writer.tag(fields.batch, WireType.LengthDelimited).bytes(answer);
-  return writer.tag(fields.tag, WireType.Varint).uint64(tag).finish();
+  return writtenBytesOf(writer.tag(fields.tag, WireType.Varint).uint64(tag));
 }

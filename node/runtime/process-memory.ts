@@ -1,6 +1,7 @@
 /** The memory of this process, as the operating system counts it. */
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { spareLimits } from './spare-limits.ts';
 
 export interface ProcessMemory {
   /** The memory limit minus the resident bytes of all threads. It can be negative. */
@@ -11,8 +12,10 @@ export interface ProcessMemory {
 
 export function observeProcessMemory(limitBytes: number): ProcessMemory {
   let residentBytes = 0;
+  let largestHeapBytes = 0;
   return {
     freeBytes: () => {
+      largestHeapBytes = Math.max(largestHeapBytes, getHeapStatistics().used_heap_size);
       try {
         residentBytes = process.memoryUsage.rss();
       } catch {
@@ -20,19 +23,31 @@ export function observeProcessMemory(limitBytes: number): ProcessMemory {
       }
       return limitBytes - residentBytes;
     },
-    collectGarbage,
+    collectGarbage: () => {
+      collectGarbage();
+      const heapBytes = getHeapStatistics().used_heap_size;
+      if (heapBytes > largestHeapBytes * spareLimits.shrunkenHeapShare) return;
+      // V8 keeps empty pages for later objects, so buffers can't use them. Only this kind of collection returns them at once.
+      exposeCollector()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+      largestHeapBytes = 0;
+    },
   };
 }
 
-let collect: NodeJS.GCFunction | undefined;
-
-/** See `ProcessMemory`. The process needs no option `--expose-gc`. */
+/** Frees the unreachable objects and buffers of this thread. The process needs no option `--expose-gc`. */
 export function collectGarbage(): void {
-  if (collect === undefined) {
-    setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as NodeJS.GCFunction;
-  }
+  const collect = exposeCollector();
   collect();
   // V8 frees buffers in the background. The next collection waits for that, and a minor one is much shorter.
   collect({ type: 'minor' });
+}
+
+let collector: NodeJS.GCFunction | undefined;
+
+function exposeCollector(): NodeJS.GCFunction {
+  if (collector === undefined) {
+    setFlagsFromString('--expose-gc');
+    collector = runInNewContext('gc') as NodeJS.GCFunction;
+  }
+  return collector;
 }

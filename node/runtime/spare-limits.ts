@@ -14,6 +14,11 @@ export const spareLimits = {
   garbageBytesMin: 32 * mebibyte,
   /** Share of the time for garbage collections without such growth. More: waiting reads delay all other commands. */
   collectionTimeShare: 1 / 10,
+  /**
+   * If the heap has shrunk to this share of its largest size, a collection also returns its empty pages. That takes three
+   * times as long. More: ordinary garbage causes such pauses. Less: long reads are refused after a flood of calls.
+   */
+  shrunkenHeapShare: 2 / 5,
   /** Memory that reads must leave. The copies of the longest replies of the port `any` must fit. */
   reserveBytes: 72 * mebibyte,
 } as const;
