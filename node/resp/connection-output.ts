@@ -89,6 +89,10 @@ export class ConnectionOutput implements Recipient, Subscriber {
     return this.#long instanceof HeldReply;
   }
 
+  get holdsArena(): boolean {
+    return this.isInReply && !this.holdsReplyRoom;
+  }
+
   get isClosed(): boolean {
     return this.#socket.destroyed;
   }

@@ -426,6 +426,10 @@ export class RespServer {
       // Commands keep the forwarding room while they wait for other clients to read.
       this.#unsent.freeReplyRoom(nowMs - forwardingLimits.blockingReaderMs);
     }
+    const { used, budget } = this.#context.engine.memoryStatistics();
+    if (used > budget * serverLimits.shortArenaShare) {
+      this.#unsent.freeArena(nowMs - serverLimits.readerSilenceMs);
+    }
     statistics.set('unsentBytes', this.#unsent.bytes);
     cutOffWaitingInput(this.#context, this.#connections);
     this.#brokenWaiters.closeBroken();

@@ -11,6 +11,8 @@ export interface SlowReader {
   readonly chokedSinceMs: number;
   /** Whether its reply takes room of the router of the port `any`. */
   readonly holdsReplyRoom: boolean;
+  /** Whether its reply keeps a buffer or values in the arena. */
+  readonly holdsArena: boolean;
   /** Drops the connection and its replies. */
   destroy(): void;
 }
@@ -72,6 +74,13 @@ export class UnsentReplies {
   cutOffLate(sinceMs: number): void {
     for (const reader of this.#readers.keys()) {
       if (reader.chokedSinceMs < sinceMs) this.cutOff(reader);
+    }
+  }
+
+  /** Disconnects clients with a reply in the arena that have read nothing since `sinceMs`. */
+  freeArena(sinceMs: number): void {
+    for (const reader of this.#readers.keys()) {
+      if (reader.holdsArena && reader.chokedSinceMs < sinceMs) this.cutOff(reader);
     }
   }
 

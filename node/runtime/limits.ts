@@ -63,6 +63,10 @@ export const serverLimits = {
    * time. Shorter: busy machines look silent.
    */
   senderSilenceMs: 1_000,
+  /** The same for a client that doesn't read a reply in the arena. Longer: removals of others get -OOM for longer. */
+  readerSilenceMs: 1_000,
+  /** From this part of the budget on, room in the arena is short. At 17/16, removals can't copy their pages. */
+  shortArenaShare: 1 + 3 / 64,
   /**
    * If room is short, a client is also disconnected if its command has taken this time and arrives
    * slower than the rate below.
