@@ -8,6 +8,7 @@ import { limits } from './limits.ts';
 
 export class FollowerMemory {
   readonly #freeBytes = new Map<Incarnation, number>();
+  readonly #budgetBytes = new Map<Incarnation, number | undefined>();
 
   /** Returns whether the change can affect which writes are rejected. */
   set(follower: Incarnation, freeBytes: number): boolean {
@@ -16,9 +17,21 @@ export class FollowerMemory {
     return levelOf(before) !== levelOf(freeBytes);
   }
 
+  setBudget(follower: Incarnation, budgetBytes: number | undefined): void {
+    this.#budgetBytes.set(follower, budgetBytes);
+  }
+
+  /** The smallest budget of the nodes that report their free memory. Infinity: there are none. */
+  get leastBudgetBytes(): number {
+    const budgetOf = (follower: Incarnation) =>
+      this.#budgetBytes.get(follower) ?? limits.assumedBudgetBytes;
+    return Math.min(...this.#freeBytes.keys().map(budgetOf));
+  }
+
   /** Call this when the follower is no longer connected. */
   delete(follower: Incarnation): void {
     this.#freeBytes.delete(follower);
+    this.#budgetBytes.delete(follower);
   }
 
   /** Returns the smallest known value of these followers. Infinity: none is known. */

@@ -74,6 +74,8 @@ export const limits = {
    */
   followerFreeBytesMin: 8 * mebibyte,
   followerFreeBytesAgain: 8.25 * mebibyte,
+  /** The budget of a follower that hasn't reported one yet. More: leaders evict keys that fit into a small follower. */
+  assumedBudgetBytes: 512 * mebibyte,
   /** Batches up to this size are always sent, and complete copies accept them, because most of them delete data. */
   smallBatchBytes: mebibyte,
   /**

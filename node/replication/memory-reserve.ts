@@ -35,6 +35,10 @@ export class MemoryReserve {
     return free + this.#budget * limits.bookkeepingBeyondBudget > 0 ? Math.max(1, free) : 0;
   }
 
+  get budgetBytes(): number {
+    return this.#budget;
+  }
+
   /** Call this once per turn. A turn can contain many messages. */
   refresh(): void {
     const { budget, used } = this.#engine.memoryStatistics();

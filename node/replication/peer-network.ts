@@ -400,7 +400,8 @@ export class PeerNetwork implements Disposable {
     }
     const { reserve } = this.#options;
     reserve.refresh();
-    connection.sendHeartbeatAnswer({ ...answer, freeBytes: reserve.freeBytes });
+    const { freeBytes, budgetBytes } = reserve;
+    connection.sendHeartbeatAnswer({ ...answer, freeBytes, budgetBytes });
     this.requestFlush(connection);
     if (beats.resume()) this.#sendHeartbeats();
   }
@@ -411,6 +412,7 @@ export class PeerNetwork implements Disposable {
     const by = connection.peer;
     const beats = this.#heartbeats.get(connection);
     if (beats === undefined) return;
+    this.#options.followerMemory.setBudget(by, answer.budgetBytes);
     this.#updateFollowerMemory(by, answer.freeBytes);
     for (const { shard, epoch, untilMs } of beats.handleAnswer(answer, scheduler.nowMs())) {
       runners[shard]?.input({ kind: 'promised', by, epoch, untilMs });

@@ -36,6 +36,7 @@ import { SharedNodes } from './shared-nodes.ts';
 import { StoreProbe } from './store-probe.ts';
 
 export class ShardHost implements AsyncDisposable {
+  readonly followerMemory = new FollowerMemory();
   readonly #options: ShardHostOptions;
   readonly #runners: ShardRunner[] = [];
   readonly #makeRunner: (shard: number, hasSlots: boolean) => ShardRunner;
@@ -86,7 +87,7 @@ export class ShardHost implements AsyncDisposable {
       takeBusyShare: options.takeBusyShare ?? (() => 1),
     });
     const reserve = new MemoryReserve(engine);
-    const followerMemory = new FollowerMemory();
+    const { followerMemory } = this;
     const sessionMemory = new SessionMemory({ bytesMax: memoryBounds.sessionBytes, shards });
     this.#settings = { totalLoss: options.totalLoss, replication };
     this.#pace = pace;

@@ -156,6 +156,7 @@ class DataThread {
     this.#evictor = new Evictor({
       ...{ engine, batches, clock, policy: start.settings.whenFull },
       followerFreeBytes: (shard) => this.#host?.pollFollowerFreeBytes(shard),
+      followerBudgetBytes: () => this.#host?.followerMemory.leastBudgetBytes,
     });
     // The first keys can be loaded before its timer fires.
     this.#sweeper.sweep();

@@ -20,6 +20,8 @@ export interface EvictorOptions {
    * replication home.
    */
   readonly followerFreeBytes: (shard: number) => number | undefined;
+  /** Returns the smallest budget of the followers. Undefined: it equals that of this node. */
+  readonly followerBudgetBytes?: () => number | undefined;
 }
 
 /**
@@ -93,7 +95,7 @@ export class Evictor {
    * begins before the engine of that node evicts. Otherwise the shards that this node leads would lose all their keys.
    */
   #checkCopies(): void {
-    const { engine, clock, followerFreeBytes } = this.#options;
+    const { engine, clock, followerFreeBytes, followerBudgetBytes } = this.#options;
     for (const shard of this.#fullShards) engine.setFollowerMissing(shard, 0);
     this.#fullShards = [];
     const nowMs = clock.monotonicMs();
@@ -102,12 +104,15 @@ export class Evictor {
     // node, which can have less than the full one. Neither may change the part that a shard loses.
     const checks = Math.min(2, 1 + (nowMs - this.#followersMs) / processLimits.followerMemoryMs);
     this.#followersMs = nowMs + processLimits.followerMemoryMs;
-    const wantedBytes = this.#spareBytes * processLimits.evictionSharedSpares;
+    // During a change of the memory limit, the spare memory of this node can exceed the whole budget of a follower.
+    const budgetBytes = Math.min(this.#budgetBytes, followerBudgetBytes?.() ?? this.#budgetBytes);
+    const spareBytes = spareBytesOf(budgetBytes);
+    const wantedBytes = spareBytes * processLimits.evictionSharedSpares;
     const ownBytes = this.#budgetBytes - engine.memoryStatistics().used + engine.reusableBytes();
     const weight =
-      checks * Math.min(1, (this.#budgetBytes - ownBytes) / (this.#budgetBytes - wantedBytes));
+      checks * Math.min(1, (this.#budgetBytes - ownBytes) / (budgetBytes - wantedBytes));
     const sums = this.#missingSums;
-    const rangeBytes = Math.min(processLimits.earlyEvictionBytes, this.#spareBytes / 2);
+    const rangeBytes = Math.min(processLimits.earlyEvictionBytes, spareBytes / 2);
     const early = new Map<number, number>();
     for (const shard of ledShards(engine)) {
       const followerBytes = followerFreeBytes(shard) ?? Number.POSITIVE_INFINITY;
@@ -116,7 +121,7 @@ export class Evictor {
       if (missing > -rangeBytes) early.set(shard, missing + rangeBytes);
       if (missing > 0) sums.set(shard, (sums.get(shard) ?? 0) + weight * missing);
     }
-    if (Math.max(...sums.values()) >= this.#spareBytes * processLimits.evictionStepSpares) {
+    if (Math.max(...sums.values()) >= spareBytes * processLimits.evictionStepSpares) {
       this.#reportMissing(sums, 0);
       sums.clear();
     } else if (early.size > 0) {

@@ -136,6 +136,8 @@ export interface HeartbeatAnswer {
   readonly mark?: number;
   /** Free bytes of the sender's memory budget. The shell fills this in. */
   readonly freeBytes?: number;
+  /** The whole budget, also from the shell. */
+  readonly budgetBytes?: number;
 }
 
 export interface PromiseRefusal {

@@ -64,6 +64,7 @@ describe('frames of heartbeats', () => {
       refused: [{ shard: 4, epoch: epoch(8), reason: 'campaign' }],
       mark: 987_654_321,
       freeBytes: 0,
+      budgetBytes: 2 ** 33,
     };
     expect(read((to) => writeHeartbeatAnswer(to, answer))).to.deep.equal([answer]);
   });

@@ -166,6 +166,7 @@ export function writeHeartbeatAnswer(to: WireWriter, answer: HeartbeatAnswer): v
       })),
       mark: BigInt(mark),
       freeBytes: BigInt(freeBytes + 1),
+      budgetBytes: BigInt(answer.budgetBytes ?? 0),
     }).finish(),
   );
 }
@@ -205,6 +206,7 @@ function answerOf(wire: WireHeartbeatAnswer): HeartbeatAnswer {
     })),
     ...(wire.mark === 0n ? {} : { mark: Number(wire.mark) }),
     ...(wire.freeBytes === 0n ? {} : { freeBytes: Number(wire.freeBytes) - 1 }),
+    ...(wire.budgetBytes === 0n ? {} : { budgetBytes: Number(wire.budgetBytes) }),
   };
 }
 
