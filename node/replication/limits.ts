@@ -76,7 +76,7 @@ export const limits = {
   followerFreeBytesAgain: 8.25 * mebibyte,
   /** The budget of a follower that hasn't reported one yet. More: leaders evict keys that fit into a small follower. */
   assumedBudgetBytes: 512 * mebibyte,
-  /** Batches up to this size are always sent, and complete copies accept them, because most of them delete data. */
+  /** Batches up to this size are always sent, and members accept them, because most of them delete data. */
   smallBatchBytes: mebibyte,
   /**
    * Bytes that every follower has in reserve for longer batches (`heapReserveParts` of the engine).

@@ -56,12 +56,12 @@ export class MemoryReserve {
   }
 
   /**
-   * Returns whether entries of this size can be accepted. A complete copy accepts all small batches: while
-   * a member is full, leaders only send deletions, shorter values and bounded bookkeeping.
-   * They reject no writes for a replica that receives a snapshot, so its partial copy would grow without bound.
+   * Returns whether entries of this size can be accepted. A member accepts all small batches: while
+   * it is full, leaders only send deletions, shorter values and bounded bookkeeping.
+   * They reject no writes for a replica that catches up, so its copy would grow without bound.
    */
-  fits(bytes: number, isPartial = false): boolean {
-    if (bytes <= limits.smallBatchBytes && !isPartial) return true;
+  fits(bytes: number, isCatchingUp = false): boolean {
+    if (bytes <= limits.smallBatchBytes && !isCatchingUp) return true;
     return this.#hasRoom(bytes, limits.entriesBeyondBudget);
   }
 

@@ -349,7 +349,7 @@ export class PeerNetwork implements Disposable {
     }
     const { reserve } = this.#options;
     const bytes = reserve.costOf(body.entries);
-    const fits = reserve.fits(bytes, runner.core.isPartial);
+    const fits = reserve.fits(bytes, runner.core.isCatchingUp(body.committed));
     runner.input(fits ? input : { ...input, noMemory: true });
     // Reserve memory for what the core holds now. The newest entries are nearly always all of them.
     if (!runner.core.hasPending) reserve.set(shard, 0);

@@ -312,9 +312,9 @@ export class ShardCore {
     return data.kind === 'present' && !data.used;
   }
 
-  /** Whether this replica has begun a snapshot and has not finished it. */
-  get isPartial(): boolean {
-    return !this.#state.complete;
+  /** Whether this replica lacks data that its leader has committed. Then it is outside the in-sync set. */
+  isCatchingUp(committed: number): boolean {
+    return !this.#state.complete || this.#state.log.last.sequence < committed;
   }
 
   /** Whether this replica holds entries that it has not applied yet. */
