@@ -48,4 +48,35 @@ describe('the load of a stored copy', () => {
     await new StoredReplica(parts as StoredReplicaOptions).load(generation(1), false);
     expect(engine.shardStatistics(0).keys).to.equal(4_000);
   });
+
+  for (const follows of [true, false]) {
+    it(`${follows ? 'ends' : 'continues for the last copy'} when entries exceed the budget`, async () => {
+      let used = 0;
+      const budget = 32 * 2 ** 20;
+      const { engine } = makeHarness({ shards: 1 });
+      engine.publish(0, { role: 'elsewhere' });
+      while (!engine.dropShard(0, 100));
+      const memory = engine.memoryStatistics();
+      engine.memoryStatistics = () => ({ ...memory, budget, used });
+      engine.costOf = () => 100_000;
+      const entry = { ...start, content: encodeVersion(1n), checksum: 0 };
+      const volume: Partial<ReplicaVolume> = {
+        addName: () => undefined,
+        whenSynced: (task) => task(),
+        loadCopy: (_, into) => {
+          into.create();
+          for (; used < 2 * budget; used += 100_000) into.apply([entry]);
+          return Promise.resolve(undefined);
+        },
+      };
+      const data = new ReplicaData({ shard: 0, engine, reserve: new MemoryReserve(engine) });
+      const parts = { shard: 0, volume, data, scheduler: realScheduler };
+      const replica = new StoredReplica(parts as StoredReplicaOptions);
+      const error = await replica.load(generation(1), follows).catch(String);
+      if (follows) {
+        expect(used / budget).to.be.within(1.125, 1.17);
+        expect(error).to.include('no memory');
+      } else expect(error).to.equal(undefined);
+    });
+  }
 });

@@ -22,6 +22,7 @@ export interface StoredReplicaOptions {
 
 export class StoredReplica {
   readonly #options: StoredReplicaOptions;
+  #uncheckedBytes = 0;
   #generation: Generation = generation(0);
   /** The end of a snapshot was stored, but is not synced yet. */
   #end: 'none' | 'waiting' | 'synced' = 'none';
@@ -127,6 +128,7 @@ export class StoredReplica {
         create: () => data.create(true),
         apply: (entries: readonly LogEntry[]) => {
           if (mustLoadWait(engine, limits.replayStepShare)) return false;
+          if (follows) this.#checkRoom(entries);
           for (const { content } of entries) noteVersion(engineOf(content));
           return data.apply(entries);
         },
@@ -154,6 +156,21 @@ export class StoredReplica {
     volume.addName(shard, { incarnation: self, generation: ofGeneration }, last);
     await new Promise<void>((resolve) => volume.whenSynced(resolve));
     return log;
+  }
+
+  /**
+   * Throws if the load of a follower has gone too far beyond the budget. It would join the in-sync set like that.
+   * A copy that begins a generation has no such bound, because no other node can send its data.
+   */
+  #checkRoom(entries: readonly LogEntry[]): void {
+    const { reserve, shard } = this.#options.data.options;
+    // A log can have millions of short entries, so not each of them is worth a measurement.
+    this.#uncheckedBytes += reserve.costOf(entries);
+    if (this.#uncheckedBytes < limits.smallBatchBytes) return;
+    this.#uncheckedBytes = 0;
+    reserve.refresh();
+    if (reserve.fits(0, true)) return;
+    throw new Error(`there is no memory for the stored entries of shard ${shard}`);
   }
 
   get #applied(): number {
