@@ -12,6 +12,8 @@ export interface AwaitedRoom {
 export interface EvictionFunctions {
   /** Sets what happens to writes without memory. `spareBytes`: the memory that `evict` keeps free. */
   setEvictionPolicy(policy: EvictionPolicy, spareBytes: number): void;
+  /** The `spareBytes` that this thread has set. 0: the policy evicts nothing. */
+  spareBytes(): number;
   /** Sets how much memory the fullest follower of a shard lacks. Its leader then evicts keys. */
   setFollowerMissing(shard: number, bytes: number): void;
   /**

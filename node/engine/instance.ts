@@ -57,6 +57,7 @@ export class WasmEngine implements Engine {
   readonly keptMessages: KeptMessages;
   readonly keptEvents: KeptEvents;
   scriptHost: ScriptHost | undefined;
+  #spareBytes = 0;
 
   constructor(arena: Arena, thread: number) {
     this.arena = arena;
@@ -353,6 +354,11 @@ export class WasmEngine implements Engine {
 
   setEvictionPolicy(policy: EvictionPolicy, spareBytes: number): void {
     this.#exports.setEvictionPolicy(evictionPolicies.indexOf(policy), spareBytes);
+    this.#spareBytes = policy === 'Refuse' ? 0 : spareBytes;
+  }
+
+  spareBytes(): number {
+    return this.#spareBytes;
   }
 
   setEarlyEviction(rangeBytes: number): void {

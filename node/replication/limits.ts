@@ -106,6 +106,12 @@ export const limits = {
   replayStepShare: 1 / 32,
   /** The same for bookkeeping, such as that of XREADGROUP: a quarter of the engine's reserve, as on leaders. */
   bookkeepingBeyondBudget: 1 / 32,
+  /** The load of a follower leaves so many times the spare memory of eviction free. Early eviction can begin there. */
+  loadKeptSpares: 2,
+  /** It also leaves this much for the writes and snapshots of other shards. More: fewer full nodes can use their volume. */
+  loadMarginBytes: 4 * mebibyte,
+  /** It measures the memory after so many bytes of a shard. Fewer: millions of short entries load more slowly. */
+  loadCheckBytes: 32 * 1024,
   /** Size of one part of a snapshot. Larger: fewer round trips, but longer event-loop turns. */
   cutBytes: 256 * 1024,
   /**

@@ -11,6 +11,7 @@ function reserveOf(given: { budget: number; used: number }): MemoryReserve {
   return new MemoryReserve({
     costOf: ({ length }) => length,
     reusableBytes: () => 0,
+    spareBytes: () => 0,
     memoryStatistics: () => ({
       ...given,
       touched: 0,

@@ -10,7 +10,10 @@ import { engineOf } from './core/session-codec.ts';
 import { splitOf } from './core/split-entry.ts';
 import { limits } from './limits.ts';
 
-export type MemoryEngine = Pick<Engine, 'costOf' | 'memoryStatistics' | 'reusableBytes'>;
+export type MemoryEngine = Pick<
+  Engine,
+  'costOf' | 'memoryStatistics' | 'reusableBytes' | 'spareBytes'
+>;
 
 export class MemoryReserve {
   readonly #engine: MemoryEngine;
@@ -68,6 +71,13 @@ export class MemoryReserve {
   /** Returns whether a part of a snapshot can be installed. */
   fitsCut(cut: Uint8Array): boolean {
     return this.#hasRoom(this.#engine.costOf(cut), limits.cutsBeyondBudget);
+  }
+
+  /** Returns whether a load can take these bytes, so that no leader rejects writes or evicts keys for them. */
+  fitsLoad(bytes: number): boolean {
+    const evictionBytes = this.#engine.spareBytes() * limits.loadKeptSpares;
+    const keptBytes = Math.max(limits.followerFreeBytesMin, evictionBytes);
+    return this.freeBytes - bytes >= keptBytes + limits.loadMarginBytes;
   }
 
   /** Replaces the memory that is reserved for the unapplied entries of a shard. */

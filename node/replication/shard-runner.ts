@@ -436,9 +436,8 @@ export class ShardRunner {
     if (loads && this.#stored !== undefined) {
       const created = (log?: LoadedLog) =>
         this.input({ kind: 'data-created', ...(log === undefined ? { isLoaded: true } : { log }) });
-      // A follower can also get all data from its leader.
-      const create = () => this.#createData({ kind: 'create-data', generation });
-      void this.#stored.load(generation, follows).then(created, follows ? create : refuse);
+      const fail = () => this.input({ kind: 'load-failed' });
+      void this.#stored.load(generation, follows).then(created, follows ? fail : refuse);
       return;
     }
     try {

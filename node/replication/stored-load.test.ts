@@ -49,15 +49,26 @@ describe('the load of a stored copy', () => {
     expect(engine.shardStatistics(0).keys).to.equal(4_000);
   });
 
-  for (const follows of [true, false]) {
-    it(`${follows ? 'ends' : 'continues for the last copy'} when entries exceed the budget`, async () => {
+  const cases = [
+    { follows: true, policy: 'Refuse', part: 'entries', freeMiB: 12 },
+    { follows: true, policy: 'Refuse', part: 'cuts', freeMiB: 12 },
+    { follows: true, policy: 'EvictLRU', part: 'entries', freeMiB: 20 },
+    { follows: false, policy: 'Refuse', part: 'entries', freeMiB: -32 },
+  ] as const;
+  for (const { follows, policy, part, freeMiB } of cases) {
+    it(`${follows ? 'leaves room for other shards' : 'continues for the last copy'}: ${part}, ${policy}`, async () => {
       let used = 0;
       const budget = 32 * 2 ** 20;
-      const { engine } = makeHarness({ shards: 1 });
+      const harness = makeHarness({ shards: 1 });
+      const { engine } = harness;
+      run(harness, ['SET', 'key', 'x'.repeat(40_000)]);
+      const { cut } = engine.takeCut(0, 0n, 2 ** 18);
       engine.publish(0, { role: 'elsewhere' });
       while (!engine.dropShard(0, 100));
       const memory = engine.memoryStatistics();
       engine.memoryStatistics = () => ({ ...memory, budget, used });
+      engine.setEvictionPolicy(policy, budget / 4);
+      engine.installCut = () => 'installed';
       engine.costOf = () => 100_000;
       const entry = { ...start, content: encodeVersion(1n), checksum: 0 };
       const volume: Partial<ReplicaVolume> = {
@@ -65,7 +76,10 @@ describe('the load of a stored copy', () => {
         whenSynced: (task) => task(),
         loadCopy: (_, into) => {
           into.create();
-          for (; used < 2 * budget; used += 100_000) into.apply([entry]);
+          for (; used < 2 * budget; used += 100_000) {
+            if (part === 'cuts') into.install(cut);
+            else into.apply([entry]);
+          }
           return Promise.resolve(undefined);
         },
       };
@@ -73,10 +87,9 @@ describe('the load of a stored copy', () => {
       const parts = { shard: 0, volume, data, scheduler: realScheduler };
       const replica = new StoredReplica(parts as StoredReplicaOptions);
       const error = await replica.load(generation(1), follows).catch(String);
-      if (follows) {
-        expect(used / budget).to.be.within(1.125, 1.17);
-        expect(error).to.include('no memory');
-      } else expect(error).to.equal(undefined);
+      expect((budget - used) / 2 ** 20).to.be.closeTo(freeMiB, 0.2);
+      if (follows) expect(error).to.include('no memory');
+      else expect(error).to.equal(undefined);
     });
   }
 });

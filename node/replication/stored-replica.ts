@@ -128,12 +128,13 @@ export class StoredReplica {
         create: () => data.create(true),
         apply: (entries: readonly LogEntry[]) => {
           if (mustLoadWait(engine, limits.replayStepShare)) return false;
-          if (follows) this.#checkRoom(entries);
+          if (follows) this.#checkRoom(reserve.costOf(entries));
           for (const { content } of entries) noteVersion(engineOf(content));
           return data.apply(entries);
         },
         install: (cut: Uint8Array) => {
           if (mustLoadWait(engine)) return undefined;
+          if (follows) this.#checkRoom(cut.length);
           // Compression can have freed memory.
           reserve.refresh();
           noteVersion(cut);
@@ -159,18 +160,18 @@ export class StoredReplica {
   }
 
   /**
-   * Throws if the load of a follower has gone too far beyond the budget. It would join the in-sync set like that.
-   * A copy that begins a generation has no such bound, because no other node can send its data.
+   * Throws before the load of a follower takes memory that serving shards need. The log repeats the past, which
+   * can be much larger than the data of the leader. A copy that begins a generation has no such bound, because
+   * no other node can send its data.
    */
-  #checkRoom(entries: readonly LogEntry[]): void {
+  #checkRoom(bytes: number): void {
     const { reserve, shard } = this.#options.data.options;
-    // A log can have millions of short entries, so not each of them is worth a measurement.
-    this.#uncheckedBytes += reserve.costOf(entries);
-    if (this.#uncheckedBytes < limits.smallBatchBytes) return;
+    this.#uncheckedBytes += bytes;
+    if (this.#uncheckedBytes < limits.loadCheckBytes) return;
     this.#uncheckedBytes = 0;
     reserve.refresh();
-    if (reserve.fits(0, true)) return;
-    throw new Error(`there is no memory for the stored entries of shard ${shard}`);
+    if (reserve.fitsLoad(bytes)) return;
+    throw new Error(`there is no memory for the stored copy of shard ${shard}`);
   }
 
   get #applied(): number {

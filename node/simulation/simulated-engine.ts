@@ -250,6 +250,11 @@ export class SimulatedEngine implements ShardEngine {
     return decodeChanges(form, content).filter(({ value }) => value !== '').length * recordBytes;
   }
 
+  /** It evicts nothing. */
+  spareBytes(): number {
+    return 0;
+  }
+
   /** It has no slabs. */
   reusableBytes(): number {
     return 0;

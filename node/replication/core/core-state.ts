@@ -344,6 +344,8 @@ export interface State {
    * it.
    */
   storedCopy: readonly StoredName[];
+  /** That copy could not be loaded to follow a leader. It can still begin a generation. */
+  hasLoadFailed: boolean;
   /** The highest epoch that this incarnation led and left. It never serves in that epoch again. */
   leftEpoch: Epoch | undefined;
   successorAwaited: AwaitedSuccessor | undefined;

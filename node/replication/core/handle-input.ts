@@ -138,6 +138,10 @@ function handleRareInput(state: State, input: RareInput): void {
       writes.failed(nowMs);
       emitEvent(state, { kind: 'data-refused', message: input.message });
       break;
+    case 'load-failed':
+      state.data = { kind: 'absent' };
+      state.hasLoadFailed = true;
+      break;
     case 'data-dropped':
       state.data = { kind: 'absent' };
       break;

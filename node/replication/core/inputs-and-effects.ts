@@ -62,6 +62,8 @@ export type Input =
       readonly log?: { readonly applied: Position; readonly pending: readonly LogEntry[] };
     }
   | { readonly kind: 'data-refused'; readonly message: string }
+  /** Answers `create-data` with `follows`: the engine has no copy, and the volume is unchanged. */
+  | { readonly kind: 'load-failed' }
   | { readonly kind: 'data-dropped' }
   /**
    * A message from a replica of this shard. `from` comes from the connection, not from the message.

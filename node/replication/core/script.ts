@@ -241,6 +241,7 @@ class ScriptRun {
         return { kind: 'tick' };
       case 'writes-stopped':
       case 'data-created':
+      case 'load-failed':
       case 'data-dropped':
       case 'stored':
       case 'tick':

@@ -2,7 +2,7 @@
 
 import { type Data, emit, type Intent, isBroken, type State } from './core-state.ts';
 import { type Generation, nodeOf } from './identity.ts';
-import { canStoredCopyFollow, hasUnusedLoadedCopy } from './stored-copy.ts';
+import { canStoredCopyFollow, hasUnusedLoadedCopy, mustKeepUnloadedCopy } from './stored-copy.ts';
 
 /**
  * Drops a copy that nothing needs: one of an older generation (rule: old-generation-kept), or one
@@ -39,10 +39,12 @@ export function dropUnneededCopy(state: State, intent: Intent | undefined): void
 export function ensureCopy(state: State, generation: Generation, loads?: true): boolean {
   const { data } = state;
   if (data.kind === 'present' && data.generation === generation) return true;
+  if (loads === undefined && mustKeepUnloadedCopy(state, generation)) return false;
   const mayCreate = state.hasSlots && isRangeKnown(state);
   if (data.kind === 'absent' && mayCreate && state.writes.dueMs <= state.nowMs) {
     state.data = { kind: 'creating', generation, ...(loads && { loads }) };
-    const follows = loads === undefined && canStoredCopyFollow(state, generation);
+    const follows =
+      loads === undefined && !state.hasLoadFailed && canStoredCopyFollow(state, generation);
     const from = follows ? ({ loads: true, follows } as const) : { ...(loads && { loads }) };
     emit(state, { kind: 'create-data', generation, ...from });
   }

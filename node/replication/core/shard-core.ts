@@ -185,6 +185,7 @@ export class ShardCore {
       waitingAcknowledgements: [],
       isDiskFailing: false,
       storedCopy: [],
+      hasLoadFailed: false,
       leftEpoch: undefined,
       successorAwaited: undefined,
       data: { kind: 'absent' },

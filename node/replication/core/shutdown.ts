@@ -105,6 +105,7 @@ export function countForbiddenAnswers(state: State, input: Input): void {
     case 'store-answers':
     case 'data-created':
     case 'data-refused':
+    case 'load-failed':
     case 'data-dropped':
     case 'message':
     case 'peer':

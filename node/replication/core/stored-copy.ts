@@ -108,6 +108,16 @@ export function continuesLoadedLog({ log }: State, { epoch, sequence }: Position
 export const isLogUnconfirmed = ({ snapshotAsOf }: State): boolean =>
   snapshotAsOf === Number.POSITIVE_INFINITY;
 
+/**
+ * After a failed load, an empty copy replaces the stored one. That waits until the leader has removed its writer
+ * from the set, because only this volume may have the last writes (rule: last-copy-forgotten).
+ */
+export function mustKeepUnloadedCopy(state: State, generation: Generation): boolean {
+  const lease = state.tracker.current;
+  if (!state.hasLoadFailed || lease?.generation !== generation) return false;
+  return belongsToSet(state.storedCopy, lease);
+}
+
 const belongsToSet = (names: readonly CopyName[], lease: CurrentLease): boolean =>
   names.some(
     (name) => name.generation === lease.generation && lease.inSync.includes(name.incarnation),

@@ -22,6 +22,7 @@ export function stillEngine(
     installCut: () => 'installed',
     awaitsCompression: () => false,
     reusableBytes: () => 0,
+    spareBytes: () => 0,
     memoryStatistics: () => ({
       budget: 1,
       used: 0,
