@@ -19,6 +19,10 @@ export const spareLimits = {
    * times as long. More: ordinary garbage causes such pauses. Less: long reads are refused after a flood of calls.
    */
   shrunkenHeapShare: 2 / 5,
+  /** Time between two looks of a data thread at its own size. Longer: commands leave more garbage in between. */
+  garbageCheckMs: 50,
+  /** Growth of a thread's objects and buffers until it checks the reserve. Less: the young generation alone causes checks. */
+  threadGrowthBytes: 12 * mebibyte,
   /** Memory that reads must leave. The copies of the longest replies of the port `any` must fit. */
   reserveBytes: 72 * mebibyte,
 } as const;

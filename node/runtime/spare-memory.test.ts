@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { beforeEach, describe, it } from 'mocha';
+import { makeGarbageCheck } from './garbage-watch.ts';
 import { SpareMemory } from './spare-memory.ts';
 
 const mebibyte = 2 ** 20;
@@ -29,6 +30,21 @@ describe('spare memory', () => {
   it('spends a tenth of the time on collections while reads wait', () => {
     for (; state.nowMs < 2_000; state.nowMs++) expect(spare.canGrow(read)).to.equal(false);
     expect(state.collections).to.equal(10);
+  });
+
+  it('collects the garbage of a grown thread, but not again while the node is only full', () => {
+    let used = 30;
+    const check = makeGarbageCheck(spare, () => (used + state.garbage) * mebibyte);
+    const countAfter = (change: Partial<typeof state>): number => {
+      Object.assign(state, change);
+      for (let left = 10; left > 0; left--, state.nowMs += 1_000) check();
+      return state.collections;
+    };
+    expect(countAfter({ free: 10, garbage: 5 })).to.equal(0);
+    expect(countAfter({ free: 100, garbage: 20 })).to.equal(0);
+    expect(countAfter({ free: 10 })).to.equal(1);
+    used += 20;
+    expect(countAfter({ free: 10 })).to.equal(2);
   });
 
   it('never refuses the replies to writes because of garbage', () => {

@@ -25,10 +25,16 @@ export class SpareMemory {
   /** Free bytes after the last collection. */
   #collectedFreeBytes = 0;
   #nextCollectionMs = 0;
+  #collections = 0;
 
   constructor(memory: ProcessMemory, clock: Pick<Clock, 'monotonicMs'>) {
     this.#memory = memory;
     this.#clock = clock;
+  }
+
+  /** The number of garbage collections that this object has forced. */
+  get collections(): number {
+    return this.#collections;
   }
 
   /**
@@ -73,6 +79,7 @@ export class SpareMemory {
     const hasGrown = this.#collectedFreeBytes - freeBytes >= garbageBytesMin;
     if (!isUrgent && !hasGrown && startMs < this.#nextCollectionMs) return false;
     this.#memory.collectGarbage();
+    this.#collections++;
     this.#nextCollectionMs = startMs + (this.#clock.monotonicMs() - startMs) / collectionTimeShare;
     this.#collectedFreeBytes = this.#memory.freeBytes();
     return bytes <= this.#collectedFreeBytes;

@@ -36,6 +36,7 @@ import { Tracking } from '../resp/tracking/tracking.ts';
 import { measureBusyShare } from '../runtime/busy-share.ts';
 import { ClientTime } from '../runtime/client-time.ts';
 import { systemClock } from '../runtime/clock.ts';
+import { watchGarbage } from '../runtime/garbage-watch.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { listen } from '../runtime/listen.ts';
 import { makeLog } from '../runtime/log.ts';
@@ -286,6 +287,7 @@ class DataThread {
     const bounds = this.#start.memoryBounds.serving;
     const memory = observeProcessMemory(this.#start.memoryLimitBytes);
     const spare = new SpareMemory(memory, this.#services.clock);
+    watchGarbage(spare);
     let setting = 'RDB_RESP_PORT';
     try {
       this.#resp = await RespServer.start({

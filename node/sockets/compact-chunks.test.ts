@@ -5,6 +5,7 @@ import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { waitingChunksOf } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
+import { inputMeter } from './input-meter.ts';
 import { limits } from './limits.ts';
 import { StreamSocket } from './stream-socket.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
@@ -54,4 +55,19 @@ describe('short chunks', () => {
     while (socket.write(Buffer.of(1))) writes++;
     expect(writes).to.equal(limits.secureWritesMax);
   });
+});
+
+describe('much input in one turn of the event loop', () => {
+  for (const [name, takeOver] of Object.entries(owners)) {
+    it(`causes checks of the garbage in ${name}`, () => {
+      const socket = new Socket();
+      takeOver(socket);
+      let checks = 0;
+      inputMeter.onMuchInput = () => checks++;
+      for (let left = 4; left > 0; left--) socket.push(Buffer.alloc(limits.meteredInputBytes / 2));
+      inputMeter.onMuchInput = undefined;
+      socket.destroy();
+      expect(checks).to.equal(2);
+    });
+  }
 });

@@ -1,12 +1,14 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { limits } from './limits.ts';
 import { expandLabel } from './record-keys.ts';
+import { StreamSocket } from './stream-socket.ts';
 import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
@@ -48,6 +50,40 @@ describe('an accepted TLS connection', () => {
     for (const end of [socket, client, plain]) end.destroy();
     expect(outcome).to.equal('ERR_TLS_RENEGOTIATION_DISABLED');
   });
+
+  for (const clients of ['None', 'Optional'] as const) {
+    it(`stops reading after close_notify, but still replies (certificates: ${clients})`, async () => {
+      const acceptor = new TlsAcceptor({ ...certificates, clients });
+      const { promise: accepted, resolve: onAccepted, reject } = Promise.withResolvers<Socket>();
+      await using server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (socket) =>
+        acceptor.accept(socket, { onAccepted, onPlain: reject, onFailure: reject }),
+      );
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const plain = connect((server.address() as AddressInfo).port, '127.0.0.1');
+      const [tcp] = (await once(server, 'connection')) as [Socket];
+      const wire = new Duplex({ read() {}, write: (bytes, _, done) => plain.write(bytes, done) });
+      plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
+      const client = connectTls({ socket: wire, rejectUnauthorized: false });
+      const socket = await accepted;
+      const stream = new StreamSocket(socket, {
+        received() {},
+        ended() {},
+        sent() {},
+        closed() {},
+      });
+      client.end('request');
+      await once(socket, 'end');
+      stream.pause();
+      stream.resume();
+      plain.write(Buffer.alloc(2 ** 23));
+      stream.write(Buffer.from('reply'));
+      await once(client, 'data');
+      for (let left = 100; left > 0; left--) await nextTurn();
+      const { bytesRead } = tcp;
+      for (const end of [socket, client, plain]) end.destroy();
+      expect(bytesRead).to.be.below(4 * limits.inputBytes);
+    });
+  }
 
   it('continues after some changes of keys', async () => {
     expect(await staysOpen((secret) => updateKeys(secret, limits.tlsSecretsMax))).to.equal(true);

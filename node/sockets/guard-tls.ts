@@ -1,6 +1,6 @@
 /** Bounds the input of a TLS connection that never arrives as data, so that no other limit counts it. */
 import type { TLSSocket } from 'node:tls';
-import { compactInput } from './compact-chunks.ts';
+import { pushCompactly } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
 /** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
@@ -10,7 +10,7 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   // OpenSSL refuses a second handshake of TLS 1.2 only after it has collected a hello of up to 128 KiB.
   // This causes an error at its first bytes.
   socket.disableRenegotiation();
-  compactInput(socket);
+  socket.push = pushGuarded;
   let secrets = 0;
   let periodEndMs = 0;
   const countSecret = (): void => {
@@ -23,4 +23,19 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   };
   // These events are the only signs of the messages KeyUpdate and NewSessionTicket of TLS 1.3.
   return socket.on('keylog', countSecret).on('session', countSecret);
+}
+
+function pushGuarded(this: TLSSocket, chunk: Buffer | null): boolean {
+  const wantsMore = pushCompactly.call(this, chunk);
+  if (chunk === null) stopReading(this);
+  return wantsMore;
+}
+
+/** After the alert close_notify, Node.js would read and drop any number of bytes, even if the socket is paused. */
+function stopReading(socket: TLSSocket): void {
+  const handle = Reflect.get(socket, '_handle') as { reading: boolean; readStop(): void } | null;
+  if (!handle) return;
+  // Node.js only starts a handle again if this flag is false.
+  handle.reading = true;
+  handle.readStop();
 }

@@ -13,6 +13,12 @@ export const limits = {
   secureBytesMax: 16 * 1024,
   /** The number of these replies. More: their objects use more memory. */
   secureWritesMax: 16,
+  /** A paused connection with TLS begins no further read if so much input waits. Longer: slow readers use more memory. */
+  secureReadAheadBytes: 16 * 1024,
+  /** Bytes that a relay passes to TLS at once. Longer: TLS keeps a larger buffer, and decrypts more for a paused reader. */
+  relayedPieceBytes: 16 * 1024,
+  /** Input of a thread's streams between two checks of its garbage. Less: the checks take noticeable time. */
+  meteredInputBytes: 2 * 1024 * 1024,
   /** Memory of a waiting chunk in addition to its bytes. Measured: 380. */
   chunkObjectBytes: 400,
   /** Shorter chunks are merged while they wait. Longer: more copies. Shorter: more memory for their objects. */

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect, type SecureVersion } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -25,6 +26,31 @@ for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
       expect(socket?.remotePort).to.equal(link.client.localPort);
       socket?.pipe(socket);
       expect((await buffer(link.client)).equals(data)).to.equal(true);
+    });
+
+    it('has little decrypted input while its reader pauses, and loses none', async () => {
+      await using link = await connectWithChain(version, 0);
+      const socket = (await link.accepted) as Socket;
+      const chunks: Uint8Array[] = [];
+      const received = (chunk: Uint8Array): void => {
+        chunks.push(chunk);
+        stream.pause();
+      };
+      const stream = new StreamSocket(socket, {
+        received,
+        ended: ignore,
+        sent: ignore,
+        closed: ignore,
+      });
+      link.client.end(data);
+      let mostBytes = 0;
+      for (let turn = 0; socket.readable; turn++) {
+        await nextTurn();
+        mostBytes = Math.max(mostBytes, socket.readableLength);
+        if (turn % 3 === 0) stream.resume();
+      }
+      expect(Buffer.concat(chunks).equals(data)).to.equal(true);
+      expect(mostBytes).to.be.at.most(48 * 1024);
     });
 
     it('is refused with a long chain', async () => {

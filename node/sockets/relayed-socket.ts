@@ -97,13 +97,23 @@ export class RelayedSocket extends Duplex {
       shutDown(done);
     };
     socket.off('readable', this.#onReadable);
-    socket.on('data', (bytes: Buffer) => {
-      if (!this.push(bytes)) socket.pause();
-    });
+    socket.on('data', (bytes: Buffer) => this.#passPieces(bytes));
+    this.on('resume', () => this._read());
+  }
+
+  /** The rest returns to the socket, which then stops reading. Otherwise each of the three streams would keep a whole read. */
+  #passPieces(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length && !this.destroyed; at += limits.relayedPieceBytes) {
+      if (this.isPaused() || this.readableLength > 0) {
+        this.#socket.pause().unshift(at === 0 ? bytes : copyChunks([bytes.subarray(at)]));
+        return;
+      }
+      this.push(bytes.subarray(at, at + limits.relayedPieceBytes));
+    }
   }
 
   override _read(): void {
-    if (this.#isSecure) this.#socket.resume();
+    if (this.#isSecure && !this.isPaused()) this.#socket.resume();
   }
 
   override _writev(parts: { chunk: Buffer }[], done: (error?: Error | null) => void): void {

@@ -1,7 +1,7 @@
 /** A connection that uses the public streams of Node.js. */
 import type { Socket } from 'node:net';
 import type { ByteSocket, SocketListener } from './byte-socket.ts';
-import { compactInput, copyChunks } from './compact-chunks.ts';
+import { compactInput, copyChunks, limitReadAhead } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
 export class StreamSocket implements ByteSocket {
@@ -15,7 +15,9 @@ export class StreamSocket implements ByteSocket {
     this.#socket = socket;
     this.#listener = listener;
     this.#isSecure = 'encrypted' in socket;
-    compactInput(socket);
+    // With TLS, `guardTls` already compacts the input.
+    if (this.#isSecure) limitReadAhead(socket, limits.secureReadAheadBytes);
+    else compactInput(socket);
     let cause: NodeJS.ErrnoException | undefined;
     socket.on('data', (chunk: Buffer) => listener.received(chunk));
     socket.on('end', () => listener.ended());
