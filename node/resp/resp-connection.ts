@@ -17,6 +17,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import type { ByteSocket, SocketListener } from '../sockets/byte-socket.ts';
 import { openSocket } from '../sockets/open-socket.ts';
 import { type ProbedHandle, probeForBreak } from '../sockets/private-handle.ts';
+import { StreamSocket } from '../sockets/stream-socket.ts';
 import { AnyRunner } from './any/any-runner.ts';
 import type { RequestRouter } from './any/request-router.ts';
 import type { Client } from './client-state.ts';
@@ -140,6 +141,10 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   received(chunk: Uint8Array): void {
     const { clock, intake, statistics } = this.#context;
+    if (this.#closingSinceMs !== 0 && !this.client.user.isLoggedIn) {
+      // Each read of a stream leaves garbage. The stranger can still get its replies until the time for closing ends.
+      if (this.#socket instanceof StreamSocket) this.#socket.pause();
+    }
     if (this.#closingSinceMs !== 0 || this.#isOverloaded) return;
     statistics.addInputBytes(chunk.length);
     if (this.taken) intake.runChunks();

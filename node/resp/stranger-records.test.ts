@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectPlain } from 'node:net';
 import { Duplex } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -8,6 +9,7 @@ import { accessLimits } from '../access/limits.ts';
 import { UserReader } from '../access/read-users.ts';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
+import { inputMeter } from '../sockets/input-meter.ts';
 
 const authority = makeAuthority();
 const ca = authority.certificate;
@@ -51,5 +53,22 @@ describe('many short TLS records', () => {
 
   it('are accepted behind a login', async () => {
     expect(await sendByteRecords(`AUTH secret\r\n${commands}`)).to.equal('+OK\r\n$-1\r\n+OK\r\n');
+  });
+});
+
+describe('the input of a stranger after QUIT', () => {
+  it('is not read, and the reply still arrives', async () => {
+    await using served = await serveResp({ certificates, users });
+    const socket = connect({ port: served.port, host: '127.0.0.1', ca });
+    await once(socket, 'secureConnect');
+    let checks = 0;
+    inputMeter.onMuchInput = () => checks++;
+    socket.on('error', () => undefined).write(`QUIT\r\n${'x'.repeat(2 ** 23)}`);
+    const [reply] = await once(socket, 'data');
+    for (let left = 500; left > 0; left--) await nextTurn();
+    inputMeter.onMuchInput = undefined;
+    socket.destroy();
+    expect(String(reply)).to.equal('+OK\r\n');
+    expect(checks).to.be.at.most(1);
   });
 });
