@@ -3,15 +3,14 @@
  * often keeps that memory afterwards, so the collection must come early (docs/adr/0019-long-replies-borrow-memory.md).
  */
 import { getHeapStatistics } from 'node:v8';
-import { inputMeter } from '../sockets/input-meter.ts';
 import { spareLimits } from './spare-limits.ts';
 import type { SpareMemory } from './spare-memory.ts';
 
-/** Keeps the garbage of this thread out of the reserve, until the thread ends. */
-export function watchGarbage(spare: SpareMemory): void {
+/** Keeps the garbage of this thread out of the reserve, until the thread ends. Returns the check for further calls. */
+export function watchGarbage(spare: SpareMemory): () => void {
   const check = makeGarbageCheck(spare, measureThread);
-  inputMeter.onMuchInput = check;
   setInterval(check, spareLimits.garbageCheckMs).unref();
+  return check;
 }
 
 /** Returns a check that does nothing unless the thread has grown. So a node that is only full has no pauses. */

@@ -54,6 +54,7 @@ import type { NodeAddresses, Topology } from '../runtime/topology.ts';
 import { Turn } from '../runtime/turn.ts';
 import { threadMicroseconds } from '../scripts/processor-time.ts';
 import { ScriptRunner } from '../scripts/script-runner.ts';
+import { inputMeter } from '../sockets/input-meter.ts';
 import { Evictor } from './evictor.ts';
 import { makeVolume } from './make-volume.ts';
 import { watchPauses } from './pause-watch.ts';
@@ -287,7 +288,7 @@ class DataThread {
     const bounds = this.#start.memoryBounds.serving;
     const memory = observeProcessMemory(this.#start.memoryLimitBytes);
     const spare = new SpareMemory(memory, this.#services.clock);
-    watchGarbage(spare);
+    inputMeter.onMuchInput = watchGarbage(spare);
     let setting = 'RDB_RESP_PORT';
     try {
       this.#resp = await RespServer.start({
