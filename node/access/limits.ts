@@ -43,4 +43,9 @@ export const accessLimits = {
   strangerStepsMax: 2,
   /** TLS records of a connection without a login in one turn. A login fits even if each byte has its own record. */
   strangerRecordsMax: 512,
+  /**
+   * TLS connections of a thread that have sent more input before their login than the thread could handle. Each keeps up to
+   * 150 KiB. Fewer: this closes clients that send long pipelines behind their password, if many connect at once.
+   */
+  backloggedStrangersMax: 32,
 } as const;

@@ -27,6 +27,11 @@ export class WaitingLogins<Connection> {
     if (ofAddress?.size === 0) this.#byAddress.delete(address);
   }
 
+  /** Returns undefined for an unknown connection. */
+  addressOf(connection: Connection): string | undefined {
+    return this.#addresses.get(connection);
+  }
+
   /** Returns all connections of an address. */
   ofAddress(address: string): readonly Connection[] {
     return [...(this.#byAddress.get(address) ?? [])];

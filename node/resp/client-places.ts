@@ -2,6 +2,7 @@
  * Admits connections of Redis clients to one thread. All threads share the places of a node. If none is free,
  * a connection without a login gives way, at the thread that has the most of them.
  */
+import { accessLimits } from '../access/limits.ts';
 import { WaitingLogins } from '../access/waiting-logins.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
@@ -17,6 +18,8 @@ export class ClientPlaces {
   readonly #services: PlaceServices;
   readonly #row: ThreadStatistics;
   readonly #strangers = new WaitingLogins<Stranger>();
+  /** Those of them whose input has piled up. */
+  readonly #backlogged = new WaitingLogins<Stranger>();
 
   constructor(services: PlaceServices, row: ThreadStatistics) {
     this.#services = services;
@@ -50,9 +53,19 @@ export class ClientPlaces {
     this.#row.set('waitingLogins', this.#strangers.size);
   }
 
+  /** Called when a connection keeps input that no other bound counts. Only a few may do so before their login. */
+  addBacklog(stranger: Stranger): void {
+    const address = this.#strangers.addressOf(stranger);
+    if (address === undefined || !this.#services.users.isRequired) return;
+    const backlogged = this.#backlogged;
+    backlogged.add(stranger, address);
+    if (backlogged.size > accessLimits.backloggedStrangersMax) this.#closeStranger(backlogged);
+  }
+
   /** Called after a login, and when a connection ends. */
   removeStranger(stranger: Stranger): void {
     this.#strangers.delete(stranger);
+    this.#backlogged.delete(stranger);
     this.#row.set('waitingLogins', this.#strangers.size);
   }
 
@@ -62,8 +75,8 @@ export class ClientPlaces {
     return Math.max(...counts) - this.#strangers.size;
   }
 
-  #closeStranger(): boolean {
-    const stranger = this.#strangers.takeLeastWanted();
+  #closeStranger(candidates = this.#strangers): boolean {
+    const stranger = candidates.takeLeastWanted();
     if (stranger === undefined) return false;
     this.removeStranger(stranger);
     this.#row.add('connectionsRefused', 1);

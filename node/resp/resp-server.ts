@@ -4,6 +4,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { serverLimits } from '../runtime/limits.ts';
 import { Listeners } from '../runtime/listeners.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
+import { backlogEvent } from '../sockets/guard-tls.ts';
 import { type ProbedHandle, probedHandleOf } from '../sockets/private-handle.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import { ForwardingRoom } from './any/forwarding-room.ts';
@@ -390,6 +391,7 @@ export class RespServer {
     const { tcp } = newcomer;
     const connection = new RespConnection(this.#context, { socket, tcp, handle, client, router });
     limitStrangerRecords(socket, client);
+    socket.on(backlogEvent, this.#places.addBacklog.bind(this.#places, newcomer));
     this.#connections.set(client.id, connection);
     newcomer.connection = connection;
     client.endLoginWait = this.#places.removeStranger.bind(this.#places, newcomer);

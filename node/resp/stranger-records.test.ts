@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect as connectPlain } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { connect } from 'node:tls';
+import { connect, type TLSSocket } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { accessLimits } from '../access/limits.ts';
@@ -53,6 +53,44 @@ describe('many short TLS records', () => {
 
   it('are accepted behind a login', async () => {
     expect(await sendByteRecords(`AUTH secret\r\n${commands}`)).to.equal('+OK\r\n$-1\r\n+OK\r\n');
+  });
+});
+
+describe('input that waits in TLS connections', () => {
+  const surplus = 8;
+
+  /** Opens more connections than may keep input without a login. Each sends `text` at once. */
+  async function sendFromMany(port: number, text: string): Promise<TLSSocket[]> {
+    const sockets: TLSSocket[] = [];
+    while (sockets.length < accessLimits.backloggedStrangersMax + surplus) {
+      const socket = connect({ port, host: '127.0.0.1', ca });
+      await once(socket, 'secureConnect');
+      socket.on('error', () => undefined).write(text);
+      sockets.push(socket);
+    }
+    return sockets;
+  }
+
+  for (const command of ['HELLO', 'QUIT']) {
+    it(`remains only for a few strangers that repeat ${command}`, async () => {
+      await using served = await serveResp({ certificates, users });
+      const sockets = await sendFromMany(served.port, `${command}\r\n`.repeat(40_000));
+      const user = connect({ port: served.port, host: '127.0.0.1', ca });
+      user.write('AUTH secret\r\nINFO stats\r\nQUIT\r\n');
+      const info = (await user.toArray()).join('');
+      for (const socket of sockets) socket.destroy();
+      expect(info).to.contain(`rejected_connections:${surplus}\r\n`);
+    });
+  }
+
+  it('remains for all users', async () => {
+    await using served = await serveResp({ certificates, users });
+    const reads = `GET ${'k'.repeat(1000)}\r\n`.repeat(200);
+    const sockets = await sendFromMany(served.port, `AUTH secret\r\nBLPOP a 1\r\n${reads}QUIT\r\n`);
+    for (const socket of sockets) {
+      const replies = (await socket.toArray()).join('');
+      expect(replies).to.equal(`+OK\r\n*-1\r\n${'$-1\r\n'.repeat(200)}+OK\r\n`);
+    }
   });
 });
 

@@ -3,6 +3,9 @@ import type { TLSSocket } from 'node:tls';
 import { pushCompactly } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
+/** A guarded socket emits this event when it stops to read ahead. It then keeps far more memory than an idle one. */
+export const backlogEvent = 'backlog';
+
 /** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
 export function guardTls(socket: TLSSocket): TLSSocket {
   // After an invalid record, Node.js only emits an error. It continues to read, and keeps all bytes.
@@ -28,6 +31,7 @@ export function guardTls(socket: TLSSocket): TLSSocket {
 function pushGuarded(this: TLSSocket, chunk: Buffer | null): boolean {
   const wantsMore = pushCompactly.call(this, chunk);
   if (chunk === null) stopReading(this);
+  else if (!wantsMore) this.emit(backlogEvent);
   return wantsMore;
 }
 
