@@ -5,6 +5,7 @@ import { linesText, namesText, rangesText } from '../condition-format.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
+import { nodesWithFailingDisks } from './failing-disks.ts';
 import { isReady, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
 import { neededNodes } from './remaining-nodes.ts';
 import type { ShardSummary } from './shard-summary.ts';
@@ -162,7 +163,8 @@ export function unavailableText(context: Context, { led, tooFewInSync }: ShardSu
   if (led.size < context.observed.shardCount) return unledText(context, led);
   const { minInSyncReplicas } = context.resolved;
   const cause =
-    unreadyText(context) || '; if this lasts, check the network between the pods, and their logs';
+    unreadyText(context) + failingVolumesText(context) ||
+    '; if this lasts, check the network between the pods, and their logs';
   return (
     `Shards ${rangesText(tooFewInSync)} refuse writes, because fewer than ${minInSyncReplicas} copies ` +
     `are in sync${cause}`
@@ -174,6 +176,11 @@ function unreadyText({ observed }: Context): string {
     .filter(({ pod }) => !isReady(pod))
     .map(({ name }) => name);
   return nodes.length === 0 ? '' : `; not ready: ${namesText(nodes)}`;
+}
+
+function failingVolumesText({ figures }: Context): string {
+  const nodes = figures === undefined ? [] : nodesWithFailingDisks(figures);
+  return nodes.length === 0 ? '' : `; failing volumes: ${namesText(nodes)}`;
 }
 
 function unledText(context: Context, led: ReadonlySet<number>): string {
