@@ -125,6 +125,8 @@ describe('memory budget', () => {
     );
     const crowded = { ...input, memoryLimitBytes: 512 * mebibyte, threads: 8 };
     expect(() => computeMemoryBudget(crowded)).to.throw(/8 threads.* lower RDB_THREADS/);
+    const equipped = { ...crowded, usesTls: true, hasVolume: true };
+    expect(() => computeMemoryBudget(equipped)).to.throw('8 threads, TLS, a volume, ');
     const long = { ...input, memoryLimitBytes: 512 * mebibyte, valueBytesMax: 64 * mebibyte };
     expect(() => computeMemoryBudget(long)).to.throw(/values of 64Mi .* RDB_VALUE_BYTES_MAX/);
   });

@@ -100,7 +100,8 @@ export function computeMemoryBudget(input: BudgetInput): MemoryBudget {
   if (wanted < leastBytes) {
     throw tooSmallError(
       input,
-      `${threads} threads, ${input.connectionsMax} connections and values of ` +
+      `${threads} threads, ${input.usesTls ? 'TLS, ' : ''}${input.hasVolume ? 'a volume, ' : ''}` +
+        `${input.connectionsMax} connections and values of ` +
         `${showBytes(input.valueBytesMax)} leave ${Math.max(0, Math.floor(wanted / 2 ** 20))}Mi of it for data, and ` +
         `${showBytes(leastBytes)} are needed: raise it, or lower RDB_THREADS, RDB_CONNECTIONS_MAX or RDB_VALUE_BYTES_MAX` +
         (scriptLimitFactor > 1 ? ', or RDB_SCRIPT_LIMIT_FACTOR' : '') +
