@@ -38,6 +38,7 @@ import { spreadPods } from './phases/spread-pods.ts';
 import { updateAssignments } from './phases/update-assignments.ts';
 import { updateRunningNodes } from './phases/update-running-nodes.ts';
 import { readAcceptance } from './plan/data-loss-acceptance.ts';
+import { findVersionProblems } from './plan/earlier-nodes.ts';
 import { findExternalAddresses } from './plan/external-addresses.ts';
 import { findLosses } from './plan/lost-shards.ts';
 import { imageOf } from './plan/node-image.ts';
@@ -95,13 +96,15 @@ export async function reconcile(
   const cluster = keepAuthentication(found, observed);
   const nowMs = tools.nowMs();
   const hosts = new Map((await tools.listHosts()).map((host) => [host.name, host]));
+  const resolved = withEffectiveMinInSync(observed, resolveSpec(cluster));
   const context: Context = {
     tools,
     observed,
     hosts,
     cluster,
     resolved: {
-      ...withEffectiveMinInSync(observed, resolveSpec(cluster)),
+      ...resolved,
+      problems: [...findVersionProblems({ cluster, observed, tools }), ...resolved.problems],
       externalAddresses: findExternalAddresses(observed, hosts),
     },
     acceptance: readAcceptance(await reloadAcceptance(tools, cluster), observed),

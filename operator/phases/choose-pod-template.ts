@@ -3,7 +3,7 @@ import type { JsonObject } from '../canonical-json.ts';
 import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed } from '../observe-cluster.ts';
-import { containerImage } from '../plan/node-image.ts';
+import { isEarlierImage, podSpecsOf } from '../plan/earlier-nodes.ts';
 import { findProtectingSecret, planSettings, rolloutOf } from '../plan/shared-settings.ts';
 import { type Context, isBlocked } from '../reconcile-context.ts';
 import {
@@ -21,7 +21,6 @@ import {
   mountDirectories,
   mountFiles,
   needsSeedInConfigMap,
-  templateSpecIn,
 } from '../specs/settings-mounts.ts';
 import { addVolume } from '../specs/volumes.ts';
 
@@ -82,28 +81,13 @@ function restartedAt({ observed }: Context): string | undefined {
  * template.
  */
 export function isSeedNeeded(observed: Observed): boolean {
-  if (specsOf(observed).some(needsSeedInConfigMap)) return true;
+  if (podSpecsOf(observed).some(needsSeedInConfigMap)) return true;
   const { status, metadata } = observed.statefulSet ?? {};
   const isObserved = status?.['observedGeneration'] === metadata?.generation;
   return seedOf(observed.configMap) !== undefined && !isObserved;
 }
 
-/**
- * Nodes of version 0.1 refuse to start with an unknown setting. Their pods therefore keep their
- * template until they get another image. The operator's own image is known to be newer.
- */
-function isEarlierImage({ observed, tools }: Context, image: string): boolean {
-  if (image === tools.image) return false;
-  return specsOf(observed).some(
-    (spec) => needsSeedInConfigMap(spec) && containerImage(spec) === image,
-  );
-}
-
 /** While the StatefulSet is being replaced, only the pods show which Secrets are in use. */
 function currentSpecOf(observed: Observed): JsonObject | undefined {
-  return specsOf(observed).find((spec) => spec !== undefined);
-}
-
-function specsOf({ statefulSet, nodes }: Observed): readonly (JsonObject | undefined)[] {
-  return [templateSpecIn(statefulSet), ...nodes.map(({ pod }) => pod?.spec)];
+  return podSpecsOf(observed).find((spec) => spec !== undefined);
 }

@@ -5,6 +5,7 @@ import type { JsonObject } from '../canonical-json.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations, hashSeedEntry } from '../object-names.ts';
+import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { resolveSpec } from '../resolve-spec.ts';
 import { settingFiles } from '../specs/config-map.ts';
 import { readPeerSecret } from '../specs/peer-secret.ts';
@@ -13,6 +14,16 @@ import { mountFiles } from '../specs/settings-mounts.ts';
 import { World } from '../testing/world.ts';
 
 const testSeed = 'fedcba9876543210';
+
+const newerFields: Readonly<Record<string, Partial<RDbClusterSpec>>> = {
+  authentication: { authentication: 'Password' },
+  tls: { tls: { mode: 'Managed', clientCertificates: 'None' } },
+  persistence: { persistence: { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } },
+  'memory.whenFull': { memory: { budgetPercent: 75, whenFull: 'EvictLRU' } },
+  compression: { compression: { mode: 'Automatic' } },
+  transactions: { transactions: 'PerSlot' },
+  scriptLimitFactor: { scriptLimitFactor: 1 },
+};
 
 describe('a cluster of version 0.1', () => {
   let world: World;
@@ -84,6 +95,28 @@ describe('a cluster of version 0.1', () => {
     expect(JSON.stringify(pods().map(({ spec }) => spec))).not.to.contain('demo-peers');
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
+
+  for (const [field, change] of Object.entries(newerFields)) {
+    it(`refuses ${field} until it gets a newer image`, async () => {
+      world.tools = { ...world.tools, image: 'rdb.dev/r-db:next' };
+      await world.settle();
+      const objects = () => [
+        configMap(),
+        uids(),
+        world.get(resourceTypes.StatefulSet, 'demo').spec,
+      ];
+      const before = objects();
+      world.editSpec(change);
+      await world.settle();
+      expect(world.reasonOf('Ready')).to.equal('ConfigurationInvalid');
+      expect(world.condition('Ready')?.message).to.contain(`version 0.1 can't apply ${field}:`);
+      expect(objects()).to.deep.equal(before);
+
+      world.editSpec({ image: 'rdb.dev/r-db:next' });
+      await world.settle();
+      expect(world.reasonOf('Ready')).to.equal('AwaitingDataLossAcceptance');
+    });
+  }
 
   it('never gets another hash seed, even without its ConfigMap', async () => {
     const object = world.api.objects.get(resourceTypes.ConfigMap, 'default', 'demo-config');

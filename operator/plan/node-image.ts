@@ -10,7 +10,11 @@ import type { Context } from '../reconcile-context.ts';
 import { wasNeverLed } from './current-assignments.ts';
 import { isReady } from './pod-health.ts';
 
-export function imageOf({ cluster, observed, tools }: Context): string {
+export function imageOf({
+  cluster,
+  observed,
+  tools,
+}: Pick<Context, 'cluster' | 'observed' | 'tools'>): string {
   return cluster.spec.image ?? cluster.status?.image ?? imageInUse(observed) ?? tools.image;
 }
 

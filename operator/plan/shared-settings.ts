@@ -14,7 +14,7 @@ import {
 } from '../specs/certificates.ts';
 import { settingFiles } from '../specs/config-map.ts';
 import { authenticationOf, mountedPasswords, usersEntry } from '../specs/passwords.ts';
-import { templateSpecIn } from '../specs/settings-mounts.ts';
+import { podSpecsOf } from './earlier-nodes.ts';
 import { planUsers } from './plan-users.ts';
 
 /** Undefined: there is no such file. */
@@ -42,11 +42,9 @@ export function planSettings(context: Context): Record<string, string> {
 }
 
 export function rolloutOf({ cluster, resolved, observed }: Context): Rollout {
-  const { statefulSet, nodes, configMap } = observed;
-  const specs = [templateSpecIn(statefulSet), ...nodes.map(({ pod }) => pod?.spec)];
-  const podSpecs = specs.filter((spec) => spec !== undefined);
+  const podSpecs = podSpecsOf(observed).filter((spec) => spec !== undefined);
   const wanted = settingFiles(cluster, resolved);
-  return { cluster, podSpecs, wanted, current: configMap?.data ?? {} };
+  return { cluster, podSpecs, wanted, current: observed.configMap?.data ?? {} };
 }
 
 /**
