@@ -60,6 +60,7 @@ export class EventCounters {
       case 'hand-over-refused':
       case 'lease-found':
       case 'data-refused':
+      case 'load-failed':
       case 'stopped':
         break;
       default:
@@ -101,6 +102,7 @@ export function logEvent(log: Log, { shard, epoch }: ShardReport, event: CoreEve
       log.warn(fields, 'request to the LeaseStore failed');
       break;
     case 'hand-over-refused':
+    case 'load-failed':
       log.warn(fields, kind);
       break;
     case 'total-loss':

@@ -436,7 +436,8 @@ export class ShardRunner {
     if (loads && this.#stored !== undefined) {
       const created = (log?: LoadedLog) =>
         this.input({ kind: 'data-created', ...(log === undefined ? { isLoaded: true } : { log }) });
-      const fail = () => this.input({ kind: 'load-failed' });
+      const fail = (error: unknown) =>
+        this.input({ kind: 'load-failed', message: messageOf(error) });
       void this.#stored.load(generation, follows).then(created, follows ? fail : refuse);
       return;
     }

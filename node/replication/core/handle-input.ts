@@ -141,6 +141,7 @@ function handleRareInput(state: State, input: RareInput): void {
     case 'load-failed':
       state.data = { kind: 'absent' };
       state.hasLoadFailed = true;
+      emitEvent(state, { kind: 'load-failed', message: input.message });
       break;
     case 'data-dropped':
       state.data = { kind: 'absent' };

@@ -63,7 +63,7 @@ export type Input =
     }
   | { readonly kind: 'data-refused'; readonly message: string }
   /** Answers `create-data` with `follows`: the engine has no copy, and the volume is unchanged. */
-  | { readonly kind: 'load-failed' }
+  | { readonly kind: 'load-failed'; readonly message: string }
   | { readonly kind: 'data-dropped' }
   /**
    * A message from a replica of this shard. `from` comes from the connection, not from the message.
@@ -314,6 +314,7 @@ export type CoreEvent =
   | { readonly kind: 'ignored'; readonly message: string }
   | { readonly kind: 'store-trouble'; readonly message: string }
   | { readonly kind: 'data-refused'; readonly message: string }
+  | { readonly kind: 'load-failed'; readonly message: string }
   | { readonly kind: 'stopped' };
 
 /**

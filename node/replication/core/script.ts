@@ -207,6 +207,7 @@ class ScriptRun {
       case 'copy-found':
         return { kind, names: words.map(copyNameOf) };
       case 'data-refused':
+      case 'load-failed':
         return { kind, message: words.join(' ') };
       case 'settings': {
         const given = fields(words);
@@ -241,7 +242,6 @@ class ScriptRun {
         return { kind: 'tick' };
       case 'writes-stopped':
       case 'data-created':
-      case 'load-failed':
       case 'data-dropped':
       case 'stored':
       case 'tick':

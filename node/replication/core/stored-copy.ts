@@ -113,7 +113,8 @@ export const isLogUnconfirmed = ({ snapshotAsOf }: State): boolean =>
  * from the set, because only this volume may have the last writes (rule: last-copy-forgotten).
  */
 export function mustKeepUnloadedCopy(state: State, generation: Generation): boolean {
-  const lease = state.tracker.current;
+  // A follower also accepts messages while the Lease is lost.
+  const lease = state.tracker.lastKnown;
   if (!state.hasLoadFailed || lease?.generation !== generation) return false;
   return belongsToSet(state.storedCopy, lease);
 }
