@@ -16,6 +16,8 @@ export class BlockedCommand implements WaitingClient {
   readonly #owner: ParkedOwner;
   /** The command that runs from the next attempt on. Undefined: the same one. */
   #replacement: Uint8Array | undefined;
+  /** How often the client was notified about cached keys before the last attempt. */
+  #notifications: number | undefined;
 
   constructor(context: ConnectionContext, client: Client, owner: ParkedOwner) {
     this.#context = context;
@@ -47,6 +49,7 @@ export class BlockedCommand implements WaitingClient {
       this.untilMs = length === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + length;
     }
     this.#client.waiting = this;
+    this.#notifications = this.#client.tracking?.notifications;
     this.slot = address;
     this.seen = offset;
     waiting.wait(this);
@@ -80,6 +83,10 @@ export class BlockedCommand implements WaitingClient {
   }
 
   end(error?: string): void {
+    // Only another attempt would track the keys again.
+    if (this.#client.tracking?.remembersReads === true) {
+      this.#context.tracking.repeatMessages(this.#client, this.command, this.#notifications);
+    }
     this.#owner.refuseParked(error);
   }
 }

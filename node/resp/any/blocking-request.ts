@@ -9,7 +9,6 @@ import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
-import { listReadKeys } from '../tracking/client-tracking.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
 import type { CommandReader } from './command-reader.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
@@ -212,10 +211,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
 
   #finish(replies: Uint8Array): void {
     const { memory, runner, onReplies } = this.#options;
-    const { tracking } = runner.client;
-    if (tracking?.remembersReads === true && tracking.notifications !== this.#notifications) {
-      runner.context.tracking.invalidateForgotten(runner.output, listReadKeys(this.command));
-    }
+    runner.context.tracking.repeatMessages(runner.client, this.command, this.#notifications);
     memory.free();
     runner.client.waiting = undefined;
     runner.context.waiting.remove(this);

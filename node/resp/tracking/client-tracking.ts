@@ -117,10 +117,11 @@ function keysRead(row: CommandRow, reader: CommandReader): ReadKeys {
     : nothing;
 }
 
-/** Returns the keys that one whole command reads. */
+/** Returns the keys that one whole command reads. Those of an inline command are not listed. */
 export function listReadKeys(command: Uint8Array): ReadKeys {
+  if (command.length === 0) return nothing;
   const reader = new CommandReader();
-  reader.read(command, 0, command.length);
+  if (!reader.read(command, 0, command.length)) return 'many';
   const row = reader.row();
   return row === undefined ? nothing : keysRead(row, reader);
 }

@@ -63,6 +63,51 @@ describe('CLIENT TRACKING on the port any', () => {
     expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
   });
 
+  for (const port of ['port', 'anyPort'] as const) {
+    it(`repeats a message before the end of a read that waits in vain (${port})`, async () => {
+      await using served = await serveAny(1, { shards: 1 });
+      const node = served.nodes[0] ?? expect.fail('a node is missing');
+      await using tracker = await RawClient.connect(node.servers[0]?.[port] ?? 0);
+      await using writer = await RawClient.connect(node.port);
+      await runCommand(writer, 'XADD', 'k', '1', 'field', 'old');
+      await runCommand(tracker, 'HELLO', '3');
+      const id = await runCommand(tracker, 'CLIENT', 'ID');
+      await tracker.expect(['CLIENT', 'TRACKING', 'ON'], '+OK\r\n');
+      tracker.command('XREAD', 'BLOCK', '0', 'STREAMS', 'k', '5');
+      while (node.statistics.sum('blockedClients') === 0) await wait(1);
+      await runCommand(writer, 'XDEL', 'k', '1');
+      expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
+      await runCommand(writer, 'CLIENT', 'UNBLOCK', String(id));
+      expect(await tracker.line()).to.equal('_');
+      await runCommand(writer, 'XADD', 'k', '6', 'field', 'awaited');
+      expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
+    });
+  }
+
+  it('repeats a broadcast that has overtaken the reply of a waiting read', async () => {
+    await using served = await serveAny(2, { shards: 1 });
+    await using tracker = await RawClient.connect(served.ports[1] ?? 0);
+    await using writer = await RawClient.connect(served.ports[0] ?? 0);
+    await runCommand(writer, 'XADD', 'k', '1', 'field', 'outdated');
+    await runCommand(tracker, 'HELLO', '3');
+    await tracker.expect(['CLIENT', 'TRACKING', 'ON', 'BCAST', 'PREFIX', 'k'], '+OK\r\n');
+    const router = served.routers[1] ?? expect.fail('a node is missing');
+    const onAnswer = router.onAnswer.bind(router);
+    const delayed = Promise.withResolvers<() => void>();
+    router.onAnswer = (from, number, answer) => {
+      const deliver = () => onAnswer(from, number, answer);
+      if (Buffer.from(answer.replies).includes('outdated')) delayed.resolve(deliver);
+      else deliver();
+    };
+    tracker.command('XREAD', 'BLOCK', '0', 'STREAMS', 'other{k}', 'k', '0', '0');
+    const deliver = await delayed.promise;
+    await runCommand(writer, 'DEL', 'k');
+    expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
+    deliver();
+    expect(await readRawReply(tracker)).to.contain('outdated');
+    expect(await readReply(tracker)).to.deep.equal(['invalidate', ['k']]);
+  });
+
   it('lets clients drop everything after a lost connection between nodes', async () => {
     await using served = await serveAny(2);
     await using tracker = await RawClient.connect(served.ports[0] ?? 0);

@@ -16,7 +16,12 @@ import type { RequestRouter } from '../any/request-router.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
 import type { Services } from '../resp-context.ts';
 import { NodeReaders } from './changed-keys-command.ts';
-import { ClientTracking, type ReadKeys, type TrackingOptions } from './client-tracking.ts';
+import {
+  ClientTracking,
+  listReadKeys,
+  type ReadKeys,
+  type TrackingOptions,
+} from './client-tracking.ts';
 import { brokenRedirectFrame, type Invalidations, invalidationFrame } from './invalidations.ts';
 import { OtherNodes } from './other-nodes.ts';
 import { TrackedKeys } from './tracked-keys.ts';
@@ -170,13 +175,29 @@ export class Tracking {
     for (const key of keys) if (this.#keys.has(key, who.client.id)) this.#addFor(who, key);
   }
 
-  /** A message has overtaken the reply to a read, and can have ended the tracking of its keys. So they get another one. */
-  invalidateForgotten(who: Subscriber, keys: ReadKeys): void {
+  /**
+   * Call this directly before the reply to a command that has waited. A message can have overtaken that reply, or
+   * can have ended the tracking of its keys. So they get another one. `notifications`: the client's count before the wait.
+   */
+  repeatMessages(
+    { id, tracking }: Subscriber['client'],
+    command: Uint8Array,
+    notifications: number | undefined,
+  ): void {
+    if (tracking === undefined || tracking.notifications === notifications) return;
+    const who = this.#clients.get(id);
+    if (who === undefined) return;
+    const keys = listReadKeys(command);
     if (keys === 'many') {
       this.#unsent.set(who, 'all');
       return;
     }
-    for (const key of keys) if (!this.#keys.has(key, who.client.id)) this.#addFor(who, key);
+    for (const key of keys) {
+      const isAffected = tracking.remembersReads
+        ? !this.#keys.has(key, id)
+        : this.#prefixes.covers(who, key);
+      if (isAffected) this.#addFor(who, key);
+    }
   }
 
   /** Counts the names that the client's open transaction will read. Call it after the client's commands have run. */
