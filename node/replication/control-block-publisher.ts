@@ -81,16 +81,16 @@ export class ControlBlockPublisher {
   }
 
   get #isReserveUsed(): boolean {
-    return this.followerFreeBytes === 0;
+    return this.#followerFreeBytes === 0;
   }
 
   get #isFollowerFull(): boolean {
     const enough = this.#refuseMemory ? limits.followerFreeBytesAgain : limits.followerFreeBytesMin;
-    return this.followerFreeBytes < enough;
+    return this.#followerFreeBytes < enough;
   }
 
   /** The free memory of the fullest follower. Infinity: it is not known. */
-  get followerFreeBytes(): number {
+  get #followerFreeBytes(): number {
     return this.#options.followerMemory.least(this.#core.otherMembers());
   }
 

@@ -6,6 +6,11 @@
 import type { Incarnation } from './core/identity.ts';
 import { limits } from './limits.ts';
 
+export interface NodeMemory {
+  readonly freeBytes: number;
+  readonly budgetBytes: number;
+}
+
 export class FollowerMemory {
   readonly #freeBytes = new Map<Incarnation, number>();
   readonly #budgetBytes = new Map<Incarnation, number | undefined>();
@@ -21,11 +26,13 @@ export class FollowerMemory {
     this.#budgetBytes.set(follower, budgetBytes);
   }
 
-  /** The smallest budget of the nodes that report their free memory. Infinity: there are none. */
-  get leastBudgetBytes(): number {
-    const budgetOf = (follower: Incarnation) =>
-      this.#budgetBytes.get(follower) ?? limits.assumedBudgetBytes;
-    return Math.min(...this.#freeBytes.keys().map(budgetOf));
+  /** Returns the memory of those followers that have reported it. */
+  listMemory(followers: Iterable<Incarnation>): NodeMemory[] {
+    return [...followers].flatMap((follower) => {
+      const freeBytes = this.#freeBytes.get(follower);
+      const budgetBytes = this.#budgetBytes.get(follower) ?? limits.assumedBudgetBytes;
+      return freeBytes === undefined ? [] : { freeBytes, budgetBytes };
+    });
   }
 
   /** Call this when the follower is no longer connected. */

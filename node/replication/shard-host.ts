@@ -15,7 +15,7 @@ import type { ShardCore } from './core/shard-core.ts';
 import { CutPace } from './cut-pace.ts';
 import { Departure } from './departure.ts';
 import { redirectDuring } from './early-redirects.ts';
-import { FollowerMemory } from './follower-memory.ts';
+import { FollowerMemory, type NodeMemory } from './follower-memory.ts';
 import { GatheredShards } from './gathered-shards.ts';
 import { type HandOverOrder, HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
 import { LeaseRequests } from './lease-requests.ts';
@@ -36,7 +36,6 @@ import { SharedNodes } from './shared-nodes.ts';
 import { StoreProbe } from './store-probe.ts';
 
 export class ShardHost implements AsyncDisposable {
-  readonly followerMemory = new FollowerMemory();
   readonly #options: ShardHostOptions;
   readonly #runners: ShardRunner[] = [];
   readonly #makeRunner: (shard: number, hasSlots: boolean) => ShardRunner;
@@ -87,7 +86,7 @@ export class ShardHost implements AsyncDisposable {
       takeBusyShare: options.takeBusyShare ?? (() => 1),
     });
     const reserve = new MemoryReserve(engine);
-    const { followerMemory } = this;
+    const followerMemory = new FollowerMemory();
     const sessionMemory = new SessionMemory({ bytesMax: memoryBounds.sessionBytes, shards });
     this.#settings = { totalLoss: options.totalLoss, replication };
     this.#pace = pace;
@@ -276,9 +275,9 @@ export class ShardHost implements AsyncDisposable {
     return this.#backupReads.readCopy(shard);
   }
 
-  /** Returns the free memory of a shard's fullest follower, or Infinity. Only the evictor calls this. */
-  pollFollowerFreeBytes(shard: number): number {
-    return this.#runners[shard]?.pollFollowerFreeBytes() ?? Number.POSITIVE_INFINITY;
+  /** Returns the memory of a shard's followers. Only the evictor calls this. */
+  pollFollowerMemory(shard: number): NodeMemory[] {
+    return this.#runners[shard]?.pollFollowerMemory() ?? [];
   }
 
   /** Returns the core of a shard, for statistics and tests. */

@@ -26,7 +26,7 @@ export interface ShardRunnerOptions extends ShardBatchesOptions, ControlBlockPub
   readonly wakes: Pick<Wakes, 'setWake'>;
   readonly reserve: MemoryReserve;
   readonly sessionMemory: SessionMemory;
-  readonly followerMemory: Pick<FollowerMemory, 'least' | 'fits'>;
+  readonly followerMemory: Pick<FollowerMemory, 'least' | 'fits' | 'listMemory'>;
   /** Stores the copies of this node. Undefined: they exist only in memory. */
   readonly volume?: ReplicaVolume | undefined;
   /** Shared by all snapshots of a node. */

@@ -25,6 +25,7 @@ import type {
 import type { Position } from './core/position.ts';
 import type { Sessions } from './core/session-table.ts';
 import { ShardCore } from './core/shard-core.ts';
+import type { NodeMemory } from './follower-memory.ts';
 import { limits } from './limits.ts';
 import { ReplicaData } from './replica-data.ts';
 import type { LoadedLog, RewriteStep } from './replica-volume.ts';
@@ -418,10 +419,15 @@ export class ShardRunner {
     if (!this.#isExecuting) this.#controlBlock.updateMemory();
   }
 
-  /** Returns the free memory of the fullest follower that counts for eviction now, or Infinity. */
-  pollFollowerFreeBytes(): number {
-    const receiverBytes = this.#snapshotRoom.takeEvictionStep(this.core.snapshotReceivers());
-    return Math.min(this.#controlBlock.followerFreeBytes, receiverBytes);
+  /** Returns the memory of the followers that count for eviction now. */
+  pollFollowerMemory(): NodeMemory[] {
+    const { followerMemory } = this.#options;
+    const receivers = [...this.core.snapshotReceivers()];
+    const dueBytes = this.#snapshotRoom.takeEvictionStep(receivers);
+    const due = followerMemory
+      .listMemory(receivers.map(({ to }) => to))
+      .filter(({ freeBytes }) => freeBytes === dueBytes);
+    return [...followerMemory.listMemory(this.core.otherMembers()), ...due];
   }
 
   #createData({ generation, loads, follows = false }: CreateEffect): void {

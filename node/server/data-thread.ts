@@ -157,8 +157,7 @@ class DataThread {
     this.#sweeper = new Sweeper({ engine, batches, clock, thread, threads });
     this.#evictor = new Evictor({
       ...{ engine, batches, clock, policy: start.settings.whenFull },
-      followerFreeBytes: (shard) => this.#host?.pollFollowerFreeBytes(shard),
-      followerBudgetBytes: () => this.#host?.followerMemory.leastBudgetBytes,
+      followerMemory: (shard) => this.#host?.pollFollowerMemory(shard) ?? [],
     });
     // The first keys can be loaded before its timer fires.
     this.#sweeper.sweep();

@@ -16,7 +16,7 @@ const budgetBytes = 24 * 2 ** 20;
 async function withCache(
   policy: EvictionPolicy,
   test: (client: RawClient, engine: Engine, evictor: Evictor) => Promise<void>,
-  followerFreeBytes = (_: Engine): number => Number.POSITIVE_INFINITY,
+  followerFreeBytes?: (engine: Engine) => number,
   aheadMs = 0,
 ): Promise<void> {
   await withClient(
@@ -25,7 +25,15 @@ async function withCache(
       const evictor = new Evictor({
         ...{ engine, batches, policy },
         clock: { ...clock, nowMs: () => clock.nowMs() + aheadMs },
-        followerFreeBytes: () => followerFreeBytes(engine),
+        followerMemory: () =>
+          followerFreeBytes === undefined
+            ? []
+            : [
+                {
+                  freeBytes: followerFreeBytes(engine),
+                  budgetBytes: engine.memoryStatistics().budget,
+                },
+              ],
       });
       const sweeper = new Sweeper({ engine, batches, clock, thread: 0, threads: 1 });
       try {

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import type { EvictionPolicy } from '@r-db/proto/eviction-policies.ts';
 import type { Engine } from '../engine/types.ts';
 import type { Batches } from '../replication/batches.ts';
+import type { NodeMemory } from '../replication/follower-memory.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { ledShards } from '../runtime/led-shards.ts';
 import { processLimits } from './limits.ts';
@@ -15,13 +16,8 @@ export interface EvictorOptions {
   readonly batches: Pick<Batches, 'hold'>;
   readonly clock: Clock;
   readonly policy: EvictionPolicy;
-  /**
-   * Returns the free memory of a shard's fullest follower. Undefined: another thread knows it, the
-   * replication home.
-   */
-  readonly followerFreeBytes: (shard: number) => number | undefined;
-  /** Returns the smallest budget of the followers. Undefined: it equals that of this node. */
-  readonly followerBudgetBytes?: () => number | undefined;
+  /** Returns the memory of a shard's followers. Only one thread knows any, the replication home. */
+  readonly followerMemory: (shard: number) => readonly NodeMemory[];
 }
 
 /**
@@ -34,6 +30,13 @@ export function spareBytesOf(budgetBytes: number): number {
     Math.max(budgetBytes * evictionSpareShare, evictionSpareBytesMin),
     budgetBytes * evictionSpareShareMax,
   );
+}
+
+/** Each node counts with its own budget, because nodes differ during a change of the memory limit. */
+function measureShortage({ freeBytes, budgetBytes }: NodeMemory) {
+  const spareBytes = spareBytesOf(budgetBytes);
+  const wantedBytes = spareBytes * processLimits.evictionSharedSpares;
+  return { spareBytes, missing: wantedBytes - freeBytes, usableBytes: budgetBytes - wantedBytes };
 }
 
 export class Evictor {
@@ -95,7 +98,7 @@ export class Evictor {
    * begins before the engine of that node evicts. Otherwise the shards that this node leads would lose all their keys.
    */
   #checkCopies(): void {
-    const { engine, clock, followerFreeBytes, followerBudgetBytes } = this.#options;
+    const { engine, clock, followerMemory } = this.#options;
     for (const shard of this.#fullShards) engine.setFollowerMissing(shard, 0);
     this.#fullShards = [];
     const nowMs = clock.monotonicMs();
@@ -104,24 +107,27 @@ export class Evictor {
     // node, which can have less than the full one. Neither may change the part that a shard loses.
     const checks = Math.min(2, 1 + (nowMs - this.#followersMs) / processLimits.followerMemoryMs);
     this.#followersMs = nowMs + processLimits.followerMemoryMs;
-    // During a change of the memory limit, the spare memory of this node can exceed the whole budget of a follower.
-    const budgetBytes = Math.min(this.#budgetBytes, followerBudgetBytes?.() ?? this.#budgetBytes);
-    const spareBytes = spareBytesOf(budgetBytes);
-    const wantedBytes = spareBytes * processLimits.evictionSharedSpares;
-    const ownBytes = this.#budgetBytes - engine.memoryStatistics().used + engine.reusableBytes();
-    const weight =
-      checks * Math.min(1, (this.#budgetBytes - ownBytes) / (budgetBytes - wantedBytes));
+    const budgetBytes = this.#budgetBytes;
+    const usedBytes = engine.memoryStatistics().used - engine.reusableBytes();
+    const own = measureShortage({ budgetBytes, freeBytes: budgetBytes - usedBytes });
     const sums = this.#missingSums;
-    const rangeBytes = Math.min(processLimits.earlyEvictionBytes, spareBytes / 2);
+    const rangeBytes = Math.min(processLimits.earlyEvictionBytes, this.#spareBytes / 2);
     const early = new Map<number, number>();
+    let isStepDue = false;
     for (const shard of ledShards(engine)) {
-      const followerBytes = followerFreeBytes(shard) ?? Number.POSITIVE_INFINITY;
-      const missing = wantedBytes - Math.min(followerBytes, ownBytes);
-      if (!Number.isFinite(followerBytes)) continue;
+      const followers = followerMemory(shard).map(measureShortage);
+      if (followers.length === 0) continue;
+      const { missing, spareBytes, usableBytes } = followers.reduce(
+        (fullest, one) => (one.missing > fullest.missing ? one : fullest),
+        own,
+      );
       if (missing > -rangeBytes) early.set(shard, missing + rangeBytes);
-      if (missing > 0) sums.set(shard, (sums.get(shard) ?? 0) + weight * missing);
+      if (missing <= 0) continue;
+      const sum = (sums.get(shard) ?? 0) + checks * Math.min(1, usedBytes / usableBytes) * missing;
+      sums.set(shard, sum);
+      isStepDue ||= sum >= spareBytes * processLimits.evictionStepSpares;
     }
-    if (Math.max(...sums.values()) >= spareBytes * processLimits.evictionStepSpares) {
+    if (isStepDue) {
       this.#reportMissing(sums, 0);
       sums.clear();
     } else if (early.size > 0) {

@@ -32,8 +32,8 @@ describe('a long write whose copy has no room in a full cache', () => {
     while (statistics.sum('parked') === 0) {
       expect(await Promise.race([reply, nextTurn()])).to.equal(undefined);
     }
-    const followerFreeBytes = () => undefined;
-    const evictor = new Evictor({ ...services, engine, policy: 'EvictLRU', followerFreeBytes });
+    const followerMemory = () => [];
+    const evictor = new Evictor({ ...services, engine, policy: 'EvictLRU', followerMemory });
     const sweeper = new Sweeper({ ...services, engine, thread: 0, threads: 1 });
     await using stack = new AsyncDisposableStack();
     for (const one of [evictor, sweeper]) stack.defer(() => one.stop());
@@ -86,8 +86,8 @@ for (const port of ['any', 'cluster']) {
       const { engine, services, statistics, reply, writeAndWake } = await parkTransaction(stack);
       await writeAndWake();
       expect(statistics.sum('parkedTotal')).to.equal(1);
-      const followerFreeBytes = () => undefined;
-      const evictor = new Evictor({ ...services, engine, policy: 'EvictLRU', followerFreeBytes });
+      const followerMemory = () => [];
+      const evictor = new Evictor({ ...services, engine, policy: 'EvictLRU', followerMemory });
       const sweeper = new Sweeper({ ...services, engine, thread: 0, threads: 1 });
       for (const one of [evictor, sweeper]) stack.defer(() => one.stop());
       expect(await reply).to.equal('*4');
