@@ -76,6 +76,8 @@ export class RespServer {
   #patienceUntilMs = Number.POSITIVE_INFINITY;
   /** When the last connection was accepted, monotonic milliseconds. Used during shutdown. */
   #acceptedMs = 0;
+  /** When the next tick is due, monotonic milliseconds. */
+  #tickDueMs = 0;
 
   private constructor(options: RespOptions) {
     const { services, statistics } = options;
@@ -423,14 +425,17 @@ export class RespServer {
     const nowMs = clock.monotonicMs();
     statistics.set('movedMs', nowMs);
     this.#services.rates.sample();
-    this.#unsent.cutOffLate(nowMs - this.#times.slowConsumerMs);
+    // Timers run before the thread writes again. So after a stall, all readers would look silent.
+    const observedMs = Math.min(nowMs, this.#tickDueMs);
+    this.#tickDueMs = nowMs + this.#times.tickMs;
+    this.#unsent.cutOffLate(observedMs - this.#times.slowConsumerMs);
     if (this.#context.forwardingRoom.hasWaiters && this.#router?.lacksReplyRoom) {
       // Commands keep the forwarding room while they wait for other clients to read.
-      this.#unsent.freeReplyRoom(nowMs - forwardingLimits.blockingReaderMs);
+      this.#unsent.freeReplyRoom(observedMs - forwardingLimits.blockingReaderMs);
     }
     const { used, budget } = this.#context.engine.memoryStatistics();
     if (used > budget * serverLimits.shortArenaShare) {
-      this.#unsent.freeArena(nowMs - serverLimits.readerSilenceMs);
+      this.#unsent.freeArena(observedMs - serverLimits.readerSilenceMs);
     }
     statistics.set('unsentBytes', this.#unsent.bytes);
     cutOffWaitingInput(this.#context, this.#connections);

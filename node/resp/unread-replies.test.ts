@@ -1,3 +1,5 @@
+import { readSync } from 'node:fs';
+import { connect } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -40,3 +42,29 @@ for (const lines of [['LRANGE list 0 49'], ['MULTI', 'LRANGE list 0 19', 'EXEC']
     }).timeout(serverLimits.slowConsumerMs - 5_000);
   });
 }
+
+describe('a reader of a long reply on a full node', () => {
+  it('keeps its connection if the thread of the node stalls', async () => {
+    await using served = await serveResp({ budgetBytes: 2 ** 27, valueBytesMax: 2 ** 24 });
+    await using client = await RawClient.connect(served.port);
+    await runCommand(client, 'SET', 'long', 'v'.repeat(2 ** 24));
+    using cleanup = new DisposableStack();
+    const reader = connect(served.port, '127.0.0.1').pause();
+    cleanup.defer(() => void reader.destroy());
+    reader.write(encode(['GET', 'long']));
+    await wait(serverLimits.tickMs);
+    await runCommand(client, 'PING');
+
+    // The client reads all that the kernel has, but the thread can't send more.
+    const { fd } = Reflect.get(reader, '_handle') as { fd: number };
+    expect(() => {
+      while (readSync(fd, Buffer.alloc(2 ** 20)) > 0);
+    }).to.throw('EAGAIN');
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, serverLimits.readerSilenceMs);
+    const memory = served.engine.memoryStatistics();
+    served.engine.memoryStatistics = () => ({ ...memory, used: 2 * memory.budget });
+    reader.resume();
+    await wait(serverLimits.tickMs);
+    expect(served.statistics.sum('slowConsumers')).to.equal(0);
+  });
+});
