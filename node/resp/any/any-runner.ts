@@ -376,7 +376,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       const isOwn = length > forwardingLimits.anyRepliesBytes;
       const held = isOwn ? replies : Buffer.from(replies.subarray(0, length));
       this.blocked = 'sending';
-      const onSent = (): void => router.release(heldBytes);
+      const onSent = router.beginSending(heldBytes);
       output.beginLongValue(new HeldReply(held, { silent, onSent }));
       if (!isHere) owner.sendLongValue();
       return;

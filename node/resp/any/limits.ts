@@ -88,6 +88,8 @@ export const forwardingLimits = {
   keptRepliesShare: 1 / 4,
   /** How long replies wait for room at most. By then, the clients that had the room and read nothing are disconnected. */
   waitingRepliesMs: 60_000,
+  /** The same for kept replies to writes. Shorter: a slow but steady reader makes the pops of others lose their elements. */
+  keptRepliesMs: 900_000,
   /** How long replies that were requested again keep others from being requested. Longer: a frozen leader delays those of other nodes. */
   expectedRepliesMs: 1_000,
   /** Replies of unfinished requests from which a leader saves memory (unfinished-replies.ts). Fewer: short commands wait for long replies. */
@@ -98,6 +100,8 @@ export const forwardingLimits = {
    */
   countedChannelsMax: 2048,
   countedNameBytesMax: 64 * kibibyte,
+  /** Replies above this part of their room count as long (reply-room.ts). Larger: fewer slow clients can delay all others. */
+  longReplyShare: 1 / 8,
   /** Replies that never wait for room. A connection has more memory of its own. */
   shortReplyBytes: 1024,
   /**

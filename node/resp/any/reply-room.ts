@@ -3,6 +3,8 @@
  *
  * The length of a reply is only known when it arrives. If it has no room, the router requests it again later.
  * It requests only as many as will fit. Otherwise all waiting reads would run again for each one that succeeds.
+ *
+ * A slow client can keep a long reply for minutes. So such replies only delay other long ones.
  */
 import { forwardingLimits } from './limits.ts';
 import type { ClientRequest } from './request-router.ts';
@@ -16,9 +18,34 @@ export class ReplyRoom {
   /** Requests whose replies are on their way again, with the time of the attempt, oldest first. */
   readonly #expected = new Map<RoutedRequest, number>();
   #expectedBytes = 0;
+  /** The part of `heldBytes` in long replies that only wait for their clients. */
+  #longSendingBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+  }
+
+  /** Whether half of the room is in use. */
+  get isCrowded(): boolean {
+    return this.heldBytes - this.#passableBytes > this.#bytesMax / 2;
+  }
+
+  /** The client begins to read these held replies. */
+  beginSending(bytes: number): void {
+    if (this.#isLong(bytes)) this.#longSendingBytes += bytes;
+  }
+
+  endSending(bytes: number): void {
+    if (this.#isLong(bytes)) this.#longSendingBytes -= bytes;
+  }
+
+  #isLong(bytes: number): boolean {
+    return bytes > this.#bytesMax * forwardingLimits.longReplyShare;
+  }
+
+  /** Shorter replies ignore these bytes. They stay within the memory that one client can borrow anyway. */
+  get #passableBytes(): number {
+    return Math.min(this.#longSendingBytes, forwardingLimits.collectedReplyBytesMax);
   }
 
   /** Whether replies that have arrived fit. Expected ones don't count, because their leader may not answer. */
@@ -51,7 +78,8 @@ export class ReplyRoom {
    */
   #fits(bytes: number, request: ClientRequest, usedBytes: number): boolean {
     const { heldBytes = 0, collectedBytes = 0 } = request;
-    const others = usedBytes - heldBytes - collectedBytes;
+    const passed = this.#isLong(collectedBytes + bytes) ? 0 : this.#passableBytes;
+    const others = usedBytes - passed - heldBytes - collectedBytes;
     if (collectedBytes > 0) return others <= this.#bytesMax;
     return others === 0 || bytes <= heldBytes || others + bytes <= this.#bytesMax;
   }

@@ -193,11 +193,11 @@ describe('a write whose reply has no room', () => {
       router.hold(1_000);
       expect(await write(true)).to.equal('');
       const late = write();
-      laterMs += 61_000;
+      laterMs += 901_000;
       expect(await late).to.match(/^-UNKNOWN .* no memory for its reply/);
       const kept = write();
       const further = write();
-      laterMs += 11_000;
+      laterMs += round % 2 === 0 ? 11_000 : 600_000;
       expect(await further).to.match(/^-UNKNOWN .* no memory for its reply/);
       router.release(1_000);
       expect(await kept).to.equal('whole');

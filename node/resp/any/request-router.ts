@@ -326,12 +326,21 @@ export class RequestRouter implements Forwarding {
 
   /** Whether half of the room for replies is in use. */
   get isCrowded(): boolean {
-    return this.#room.heldBytes > this.#options.replyBytesMax / 2;
+    return this.#room.isCrowded;
   }
 
   /** These replies wait for their client. */
   hold(bytes: number): void {
     this.#room.heldBytes += bytes;
+  }
+
+  /** The client begins to read these held replies. Returns the function that releases them. */
+  beginSending(bytes: number): () => void {
+    this.#room.beginSending(bytes);
+    return () => {
+      this.#room.endSending(bytes);
+      this.release(bytes);
+    };
   }
 
   /** The client has received these replies. */
@@ -363,8 +372,8 @@ export class RequestRouter implements Forwarding {
     if (this.#isDraining) return sinceMs + promiseMs * serverLimits.patiencePromises;
     const patienceMs = Math.max(forwardPatienceMsMin, promiseMs * forwardPatiencePromises);
     if (replyBytes === 0) return sinceMs + patienceMs;
+    if (kept !== undefined) return sinceMs + forwardingLimits.keptRepliesMs;
     const latestMs = sinceMs + Math.max(patienceMs, waitingRepliesMs);
-    if (kept !== undefined) return latestMs;
     // While other replies get room, the clients read, and the queue is only long.
     return Math.min(latestMs, Math.max(sinceMs, this.#room.advancedMs) + patienceMs);
   }

@@ -106,3 +106,18 @@ describe('commands behind a reply that their client does not read', () => {
     expect(await readEnd(reader)).to.equal('x\r\n:1\r\n');
   });
 });
+
+describe('a reply that is longer than the room for all replies', () => {
+  it('delays no shorter replies while its client reads it', async () => {
+    await using node = await serveLongValue({ hasReplyRoom: false });
+    const value = 'v'.repeat(40_000);
+    const bulk = `$${value.length}\r\n${value}\r\n`;
+    const reader = await node.sendUnread(1);
+    await node.client.expect(['MSET', 'b', value, 'c', value], '+OK\r\n');
+    await node.client.expect(['GET', 'b'], bulk);
+    await node.client.expect(['MGET', 'b', 'c'], `*2\r\n${bulk}${bulk}`);
+    await node.client.expect(['GETDEL', 'b'], bulk);
+    expect(node.statistics.sum('repeatedRequests')).to.equal(0);
+    expect(await readEnd(reader)).to.equal('x\r\n:1\r\n');
+  });
+});
