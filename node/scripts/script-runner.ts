@@ -45,7 +45,7 @@ const firstKey = 3;
 const { stepsOfWork, workOfScript } = scriptLimits;
 
 const notHere =
-  'ERR Script attempted to access a non local key in a cluster node: declare the keys of the script';
+  'ERR Script attempted to access a non local key in a cluster node: declare the keys of the script, or use a whole database, such as redis://host/1';
 
 /** Returns the error if the user can't run a command with these keys. A character is one byte. */
 export type ScriptPermission = (words: readonly string[]) => string | undefined;
