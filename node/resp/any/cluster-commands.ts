@@ -2,22 +2,18 @@
  * Commands without keys that cover the whole cluster on the port `any`. Most ask each shard once, at
  * its leader. Their order in a pipeline is that of the client.
  */
-import { setTimeout as wait } from 'node:timers/promises';
-import type { SlotRange } from '@r-db/proto/slots.ts';
 import { slotOfDatabase } from '../../engine/database-functions.ts';
 import { engineLimits } from '../../engine/limits.ts';
-import { messages } from '../../engine/reply-texts.ts';
 import { cellOfCursor, slotsPerCell } from '../../engine/scan-cursor.ts';
-import type { Engine } from '../../engine/types.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import { client as clientCommand } from '../commands/client.ts';
 import { word } from '../commands/command.ts';
 import { serverCommands } from '../commands/index.ts';
-import { infoText } from '../commands/info.ts';
+import { chooseSections, infoText } from '../commands/info.ts';
 import { parseCursor } from '../commands/scan.ts';
 import { script as scriptCommand } from '../commands/script.ts';
 import { sizeProblem } from '../dispatch.ts';
 import { Reply } from '../resp-reply.ts';
+import { askAllShards, askAvailableShards, slotsOf } from './ask-shards.ts';
 import {
   askOtherNodes,
   askShard,
@@ -31,39 +27,8 @@ import { pubsub } from './cluster-pubsub.ts';
 import { saveCommands } from './cluster-save.ts';
 import { copyKey, moveKey } from './copy-databases.ts';
 import { encodeCommand } from './encode-command.ts';
-import { forwardingLimits } from './limits.ts';
 import { errorOfWrite } from './partial-writes.ts';
 import { numberOf } from './split-command.ts';
-
-const { clusterReplyBytesMax } = serverLimits;
-/** Only KEYS has such long replies. */
-const tooLong = Buffer.from(
-  `-ERR the matching keys have more than ${clusterReplyBytesMax} bytes: use SCAN\r\n`,
-);
-
-/** Asks again if a shard has split, because the replies lack the keys of the new one. */
-async function askAllShards(
-  call: ClusterCall,
-  words: readonly (string | Uint8Array)[],
-): Promise<Uint8Array[]> {
-  const { engine, clock } = call.services;
-  const untilMs = clock.monotonicMs() + forwardingLimits.forwardPatienceMsMin;
-  const command = encodeCommand(words);
-  for (;;) {
-    const shards = engine.shardNumbers().map((shard) => slotsOf(engine, shard));
-    let bytes = 0;
-    const replies = await Promise.all(
-      shards.map(async (slots) => {
-        const reply = await askShard(call, slots, command);
-        bytes += reply.length;
-        return bytes > clusterReplyBytesMax ? tooLong : reply;
-      }),
-    );
-    if (call.isGone() || replies.every(({ length }) => length > 0)) return replies;
-    if (clock.monotonicMs() > untilMs) return [Buffer.from(messages.CLUSTER_DOWN)];
-    await wait(forwardingLimits.forwardRetryMs);
-  }
-}
 
 /** Asks all shards that have keys of the client's database. */
 async function askDatabase(call: ClusterCall): Promise<Uint8Array[]> {
@@ -75,11 +40,6 @@ async function askDatabase(call: ClusterCall): Promise<Uint8Array[]> {
 
 const askSlot = (call: ClusterCall, slot: number): Promise<Uint8Array> =>
   askShard(call, { firstSlot: slot, lastSlot: slot }, encodeCommand(call.words));
-
-function slotsOf(engine: Engine, shard: number): SlotRange {
-  const { first, end } = engine.cellsOf(shard);
-  return { firstSlot: first * slotsPerCell, lastSlot: end * slotsPerCell - 1 };
-}
 
 const databaseSize: ClusterCommand = async (call) => {
   const replies = await askDatabase(call);
@@ -147,9 +107,7 @@ const randomKey: ClusterCommand = async (call) => {
 
 /** The section Keyspace covers the cluster. The others describe the node. */
 const info: ClusterCommand = async (call) => {
-  // Restores and imports poll this section.
-  const isMemory = call.words.length === 2 && word(call.words[1]) === 'MEMORY';
-  const replies = isMemory ? [] : await askAllShards(call, ['INFO', 'KEYSPACE']);
+  const { replies, missing: uncountedShards } = await askForKeyspace(call);
   const databases = Array.from({ length: engineLimits.databases }, () => ({
     keys: 0,
     expiring: 0,
@@ -165,9 +123,20 @@ const info: ClusterCommand = async (call) => {
   }
   const reply = new Reply(call.protocol);
   const isCluster = call.database === 0;
-  reply.verbatim(infoText(call.services, call.words, { databases, isCluster }));
+  reply.verbatim(infoText(call.services, call.words, { databases, isCluster, uncountedShards }));
   return errorIn(replies) ?? reply.bytes();
 };
+
+/** A client that names the section needs exact counts. Others mostly check whether the server is ready. */
+async function askForKeyspace(call: ClusterCall): ReturnType<typeof askAvailableShards> {
+  const question = ['INFO', 'KEYSPACE'];
+  if (!chooseSections(call.words).some(([name]) => name === 'Keyspace')) {
+    return { replies: [], missing: 0 };
+  }
+  const isExact = call.words.some((given) => word(given) === 'KEYSPACE');
+  if (isExact) return { replies: await askAllShards(call, question), missing: 0 };
+  return askAvailableShards(call, question);
+}
 
 /**
  * Each leader loads or drops scripts, because the next EVALSHA can run at any of them. This node does it, too: it
@@ -178,7 +147,10 @@ const runScriptCommand: ClusterCommand = async (call) => {
   const reply = await runHere(call, scriptCommand);
   const isForAll = /^(LOAD|EXISTS|FLUSH)$/.test(word(words[1]));
   if (!isForAll || reply.failed) return reply.bytes();
-  const replies = await askAllShards(call, words);
+  const replies =
+    word(words[1]) === 'FLUSH'
+      ? await askAllShards(call, words)
+      : (await askAvailableShards(call, words)).replies;
   // All replies are equal, except for `:0` and `:1` of EXISTS. A script exists if all leaders know it.
   const lowest = reply
     .bytes()

@@ -21,6 +21,10 @@ export const forwardingLimits = {
    */
   forwardPatiencePromises: 10,
   forwardPatienceMsMin: 5_000,
+  /** INFO and SCRIPT LOAD wait for a shard for so many promises. Fewer: a failover changes their replies. More: new clients time out. */
+  optionalShardPromises: 3,
+  /** The same for a shard that has not answered since then. Fewer: a busy leader that has returned is left out. */
+  unavailableShardPromises: 0.25,
   /**
    * PUBSUB and CLIENT LIST wait for a node until it has had no connection for so many promises. Fewer: a stall
    * hides living clients. More: a dead host delays these commands for longer.

@@ -24,12 +24,16 @@ export const compatibleVersion = '7.4.2';
 export interface InfoView {
   /** The keys that INFO covers. */
   readonly databases: readonly KeyCounts[];
+  /** Shards whose keys are missing there, because they are unavailable. Default: 0. */
+  readonly uncountedShards?: number;
   /** False: the client has a database that is like a single Redis. A client that detects a cluster would leave it. */
   readonly isCluster: boolean;
 }
 
+type Section = (services: Services, view: InfoView) => Fields;
+
 /** The sections, in the order and format of Redis. Only `r_db` is an addition. */
-const sections: Readonly<Record<string, (services: Services, view: InfoView) => Fields>> = {
+const sections: Readonly<Record<string, Section>> = {
   Server: (services, { isCluster }) => {
     const { identity, startedMs, clock, threads } = services;
     const uptimeSeconds = Math.floor((clock.nowMs() - startedMs) / 1000);
@@ -112,7 +116,7 @@ const sections: Readonly<Record<string, (services: Services, view: InfoView) => 
         `db${number}`,
         `keys=${keys},expires=${expiring},avg_ttl=0`,
       ]),
-  R_db: ({ engine, identity, settings, threads, topology }) => [
+  R_db: ({ engine, identity, settings, threads, topology }, { uncountedShards = 0 }) => [
     ['rdb_version', identity.version],
     ['rdb_cluster', identity.cluster],
     ['rdb_node', identity.node],
@@ -120,6 +124,7 @@ const sections: Readonly<Record<string, (services: Services, view: InfoView) => 
     ['rdb_threads', threads],
     ['rdb_shards', settings().shards],
     ['rdb_shards_led', ledShards(engine).length],
+    ['rdb_shards_uncounted', uncountedShards],
     ['rdb_topology_version', topology.current()?.version ?? 0],
   ],
 };
@@ -137,18 +142,20 @@ export const info: ServerCommand = {
 };
 
 /** `given`: the command and the names of sections. */
-export function infoText(services: Services, given: readonly Buffer[], view: InfoView): string {
+export function chooseSections(given: readonly Buffer[]): [string, Section][] {
   const wanted = given.slice(1).map(word);
   const all = wanted.includes('ALL') || wanted.includes('EVERYTHING');
   const usual = wanted.length === 0 || wanted.includes('DEFAULT');
-  const texts = Object.entries(sections)
-    .filter(
-      ([name]) => all || (usual && !onRequest.has(name)) || wanted.includes(name.toUpperCase()),
-    )
-    .map(([name, fields]) => {
-      const lines = fields(services, view).map(([field, value]) => `${field}:${value}\r\n`);
-      return `# ${name === 'R_db' ? 'r_db' : name}\r\n${lines.join('')}`;
-    });
+  return Object.entries(sections).filter(
+    ([name]) => all || (usual && !onRequest.has(name)) || wanted.includes(name.toUpperCase()),
+  );
+}
+
+export function infoText(services: Services, given: readonly Buffer[], view: InfoView): string {
+  const texts = chooseSections(given).map(([name, fields]) => {
+    const lines = fields(services, view).map(([field, value]) => `${field}:${value}\r\n`);
+    return `# ${name === 'R_db' ? 'r_db' : name}\r\n${lines.join('')}`;
+  });
   return texts.join('\r\n');
 }
 
