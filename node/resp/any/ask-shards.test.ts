@@ -8,6 +8,8 @@ import type { Served } from '../../server/testing/serve-resp.ts';
 
 /** The key `a` is in another shard. */
 const lostShard = 1;
+/** A brief wait has time for 25 repeats, and a long one for 300. A slow machine has fewer. */
+const briefRepeatsMax = 40;
 
 const readCounts = async (client: RawClient, ...sections: string[]) =>
   String(await runCommand(client, 'INFO', ...sections)).match(/keys=\d+|uncounted:\d+/g);
@@ -45,15 +47,24 @@ describe('commands that clients send at their start, while a shard has no leader
       await client.expect(['SCRIPT', 'LOAD', 'return 7'], `$40\r\n${sha}\r\n`);
       await client.expect(['SCRIPT', 'EXISTS', sha], '*1\r\n:1\r\n');
       await client.expect(['EVALSHA', sha, '1', 'a'], ':7\r\n');
-      // Each long wait would cause about as many repeats as the first one.
-      expect(countRepeats(served) - repeats).to.be.below(repeats);
+      expect(countRepeats(served) - repeats).to.be.below(3 * briefRepeatsMax);
 
       // Imports rely on this count.
       const exact = readCounts(client, 'keyspace', 'r_db');
-      const afterBriefWait = countRepeats(served) + 40;
+      const afterBriefWait = countRepeats(served) + briefRepeatsMax;
       while (countRepeats(served) < afterBriefWait) await new Promise(setImmediate);
       served.lead(lostShard, 2);
       expect(await exact).to.deep.equal(['keys=1', 'uncounted:0']);
       expect(await readCounts(client)).to.deep.equal(['keys=1', 'uncounted:0']);
+    })).timeout(30_000);
+
+  it('do not wait long again after a node has answered SCRIPT for a shard that it does not lead', () =>
+    withNodes(async (served, client) => {
+      (served.nodes[1] as Served).lead(lostShard, false);
+      expect(await readCounts(client)).to.deep.equal(['uncounted:1']);
+      await runCommand(client, 'SCRIPT', 'LOAD', 'return 7');
+      const repeats = countRepeats(served);
+      expect(await readCounts(client)).to.deep.equal(['uncounted:1']);
+      expect(countRepeats(served) - repeats).to.be.below(briefRepeatsMax);
     })).timeout(30_000);
 });

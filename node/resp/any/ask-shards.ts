@@ -5,6 +5,7 @@ import { messages } from '../../engine/reply-texts.ts';
 import { slotsPerCell } from '../../engine/scan-cursor.ts';
 import type { Engine } from '../../engine/types.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { word } from '../commands/command.ts';
 import { askShard, type ClusterCall } from './cluster-call.ts';
 import { encodeCommand } from './encode-command.ts';
 import { forwardingLimits } from './limits.ts';
@@ -54,9 +55,18 @@ export async function askAvailableShards(
   return { replies, missing: all.length - replies.length };
 }
 
+/** Whether a command can do without unavailable shards. A client that names the section Keyspace needs exact counts. */
+export function isStartupCommand(words: readonly Uint8Array[]): boolean {
+  const name = word(words[0]);
+  if (name === 'SCRIPT') return /^(LOAD|EXISTS)$/.test(word(words[1]));
+  return name === 'INFO' && !words.some((given) => word(given) === 'KEYSPACE');
+}
+
 function askBriefly(call: ClusterCall, slots: SlotRange, command: Uint8Array): Promise<Uint8Array> {
   const { engine, settings } = call.services;
-  const { unavailableShards } = call.router;
+  const { info, script } = call.router.unavailableShards;
+  const isInfo = word(call.words[0]) === 'INFO';
+  const unavailableShards = isInfo ? info : script;
   const { optionalShardPromises, unavailableShardPromises } = forwardingLimits;
   const shard = engine.shardOfSlot(slots.firstSlot);
   const promises = unavailableShards.has(shard) ? unavailableShardPromises : optionalShardPromises;
@@ -64,8 +74,12 @@ function askBriefly(call: ClusterCall, slots: SlotRange, command: Uint8Array): P
   let isOver = false;
   const endQuestion = (reply: Uint8Array): void => {
     if (isUnavailable(reply)) {
-      if (!isOver) unavailableShards.add(shard);
-    } else if (reply.length > 0) unavailableShards.delete(shard);
+      if (!isOver) for (const shards of [info, script]) shards.add(shard);
+    } else if (reply.length > 0) {
+      script.delete(shard);
+      // A node also answers SCRIPT for a shard that it can't serve.
+      if (isInfo) info.delete(shard);
+    }
     isOver = true;
     clearTimeout(timer);
     resolve(reply);

@@ -13,7 +13,7 @@ import { parseCursor } from '../commands/scan.ts';
 import { script as scriptCommand } from '../commands/script.ts';
 import { sizeProblem } from '../dispatch.ts';
 import { Reply } from '../resp-reply.ts';
-import { askAllShards, askAvailableShards, slotsOf } from './ask-shards.ts';
+import { askAllShards, askAvailableShards, isStartupCommand, slotsOf } from './ask-shards.ts';
 import {
   askOtherNodes,
   askShard,
@@ -127,15 +127,13 @@ const info: ClusterCommand = async (call) => {
   return errorIn(replies) ?? reply.bytes();
 };
 
-/** A client that names the section needs exact counts. Others mostly check whether the server is ready. */
 async function askForKeyspace(call: ClusterCall): ReturnType<typeof askAvailableShards> {
   const question = ['INFO', 'KEYSPACE'];
   if (!chooseSections(call.words).some(([name]) => name === 'Keyspace')) {
     return { replies: [], missing: 0 };
   }
-  const isExact = call.words.some((given) => word(given) === 'KEYSPACE');
-  if (isExact) return { replies: await askAllShards(call, question), missing: 0 };
-  return askAvailableShards(call, question);
+  if (isStartupCommand(call.words)) return askAvailableShards(call, question);
+  return { replies: await askAllShards(call, question), missing: 0 };
 }
 
 /**
@@ -147,10 +145,9 @@ const runScriptCommand: ClusterCommand = async (call) => {
   const reply = await runHere(call, scriptCommand);
   const isForAll = /^(LOAD|EXISTS|FLUSH)$/.test(word(words[1]));
   if (!isForAll || reply.failed) return reply.bytes();
-  const replies =
-    word(words[1]) === 'FLUSH'
-      ? await askAllShards(call, words)
-      : (await askAvailableShards(call, words)).replies;
+  const replies = isStartupCommand(words)
+    ? (await askAvailableShards(call, words)).replies
+    : await askAllShards(call, words);
   // All replies are equal, except for `:0` and `:1` of EXISTS. A script exists if all leaders know it.
   const lowest = reply
     .bytes()

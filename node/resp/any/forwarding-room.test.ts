@@ -157,6 +157,35 @@ describe('commands for healthy shards, while an outage fills the room', () => {
     expect(node.requests.length).to.equal(1);
   });
 
+  it('include those that clients send at their start', async () => {
+    await using node = await serveStalled();
+    node.stopClock();
+    node.served.disconnect(1);
+    await node.sendCommand('SET', 'a', long);
+    // These would keep the reserve until the shard returns.
+    for (const command of ['INFO server keyspace', 'SCRIPT FLUSH', 'DBSIZE']) {
+      for (let index = 0; index < 2; index++) await node.sendCommand(...command.split(' '));
+    }
+    expect(await (await node.sendCommand('info')).line()).to.match(/^\$/);
+    expect(await (await node.sendCommand('script', 'load', 'return 7')).line()).to.equal('$40');
+    expect(await (await node.sendCommand('SCRIPT', 'EXISTS', 'f')).line()).to.equal('*1');
+  }).timeout(20_000);
+
+  it('keep a part of the reserve while many clients start', async () => {
+    await using node = await serveStalled();
+    node.stopClock();
+    await node.sendCommand('SET', 'a', long);
+    for (let index = 0; index < 6; index++) await node.sendCommand('INFO');
+    const client = await node.sendCommand('SET', 'b', medium);
+    await node.passTime(1000);
+    expect(await client.line()).to.equal('+OK');
+    await node.passTime(0);
+    const begun = node.requests.filter(([, , { commands }]) =>
+      Buffer.from(commands).includes('INFO'),
+    );
+    expect(begun.length).to.equal(2);
+  });
+
   it('begin only while the reserve has room', async () => {
     await using node = await serveStalled(4);
     node.stopClock();

@@ -34,7 +34,7 @@ const { forwardingHeapShare, reserveHeapShare, abandonedRoomShare, forwardingRoo
 
 export class ForwardingRoom {
   readonly #options: ForwardingRoomOptions;
-  readonly #bytesMax: number;
+  readonly bytesMax: number;
   #bytes = 0;
   /** The part of `#bytes` for short commands of closed connections. */
   #abandonedBytes = 0;
@@ -45,11 +45,11 @@ export class ForwardingRoom {
   constructor(options: ForwardingRoomOptions) {
     this.#options = options;
     const share = options.isReserve ? reserveHeapShare : forwardingHeapShare;
-    this.#bytesMax = Math.floor(options.allowance.heapBytesMax * share);
+    this.bytesMax = Math.floor(options.allowance.heapBytesMax * share);
   }
 
   get isFull(): boolean {
-    return this.#bytes > 0 && (this.#bytes >= this.#bytesMax || this.#options.allowance.isHeapFull);
+    return this.#bytes > 0 && (this.#bytes >= this.bytesMax || this.#options.allowance.isHeapFull);
   }
 
   get hasWaiters(): boolean {
@@ -62,15 +62,15 @@ export class ForwardingRoom {
 
   /** Whether short commands can begin without room. Otherwise clients could leave any number of them behind. */
   get admitsShortCommands(): boolean {
-    return this.#abandonedBytes < this.#bytesMax * abandonedRoomShare;
+    return this.#abandonedBytes < this.bytesMax * abandonedRoomShare;
   }
 
   /** Negative bytes give room back. */
   countBytes(bytes: number): void {
-    const before = Math.min(this.#bytes, this.#bytesMax);
+    const before = Math.min(this.#bytes, this.bytesMax);
     this.#bytes += bytes;
     // One very long command must not take the heap in which the others wait.
-    this.#options.allowance.countForwarded(Math.min(this.#bytes, this.#bytesMax) - before);
+    this.#options.allowance.countForwarded(Math.min(this.#bytes, this.bytesMax) - before);
     this.#reportUse();
     if (bytes < 0) this.scheduleWaiters();
   }

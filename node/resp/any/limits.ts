@@ -46,6 +46,10 @@ export const forwardingLimits = {
   abandonedRoomShare: 1 / 4,
   /** A further part of the heap for input, for healthy shards during an outage. Larger: incomplete commands have no room. */
   reserveHeapShare: 1 / 16,
+  /** The part of that reserve for INFO and SCRIPT LOAD. Larger: many new clients delay the commands for healthy shards. */
+  startupReserveShare: 1 / 2,
+  /** Arguments of such a command. More: each tick needs longer to check the waiting ones. */
+  startupArgumentsMax: 64,
   /** A shard counts as unavailable once a command has waited for so many promises. More: healthy shards wait longer for the reserve. */
   stuckCommandPromises: 0.3,
   /** The same for all shards of a silent node. It must be between the interval of heartbeats and `stuckCommandPromises`. */

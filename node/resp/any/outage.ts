@@ -4,6 +4,7 @@
  */
 import type { Engine } from '../../engine/types.ts';
 import { nodeOf } from '../../replication/core/identity.ts';
+import { isStartupCommand } from './ask-shards.ts';
 import type { ClientChunk } from './client-chunk.ts';
 import type { CommandReader } from './command-reader.ts';
 import { forwardingLimits } from './limits.ts';
@@ -11,8 +12,8 @@ import { publishes } from './publish-chunk.ts';
 import type { RequestRouter } from './request-router.ts';
 import { canSplit } from './split-command.ts';
 
-/** A command waits for one shard, for all connected nodes, or for the whole cluster. */
-export type Obstacle = number | 'nodes' | 'cluster';
+/** A command waits for one shard, for all connected nodes, or for the whole cluster. `startup`: it waits only briefly. */
+export type Obstacle = number | 'nodes' | 'cluster' | 'startup';
 
 /** Commands that have room. */
 export interface RoomHolder {
@@ -55,7 +56,9 @@ export class Outage {
     if (publishes(reader)) return this.obstacles.has('nodes') ? 'nodes' : undefined;
     const row = reader.row() ?? reader.manyKeysRow();
     const slot = row && reader.routingSlot(row, database);
-    if (row === undefined || slot === undefined) return 'cluster';
+    if (row === undefined || slot === undefined) {
+      return waitsBriefly(reader) ? 'startup' : 'cluster';
+    }
     let shard = this.#engine.shardOfSlot(slot);
     if (row.firstKey > 0 && canSplit(row, reader.count)) {
       // The reader knows only the first of very many keys.
@@ -66,4 +69,10 @@ export class Outage {
     }
     return this.obstacles.has(shard) ? shard : undefined;
   }
+}
+
+function waitsBriefly(reader: CommandReader): boolean {
+  const { count } = reader;
+  if (count > forwardingLimits.startupArgumentsMax) return false;
+  return isStartupCommand(Array.from({ length: count }, (_, index) => reader.argument(index)));
 }

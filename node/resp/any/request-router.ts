@@ -113,8 +113,8 @@ export class RequestRouter implements Forwarding {
   readonly receiverCounts = new ReceiverCounts(this);
   /** Commands that collect long replies of all shards. */
   readonly longReplies = new OneAtATime();
-  /** Shards that have not answered `askAvailableShards` the last time. */
-  readonly unavailableShards = new Set<number>();
+  /** Shards that have not answered `askAvailableShards` the last time, by the command. */
+  readonly unavailableShards = { info: new Set<number>(), script: new Set<number>() };
   readonly #options: RouterOptions;
   readonly #sessions: Sessions;
   readonly #kept: KeptReplies;

@@ -50,7 +50,7 @@ export class RoomClaim implements RoomWaiter, RoomHolder {
     const { room } = this.#reserve;
     const outage = this.#reserve.findOutage(router);
     this.obstacle = outage?.findObstacle(reader, this.#owner.client.database);
-    if (outage === undefined || this.obstacle !== undefined) return false;
+    if (outage === undefined || !this.#mayUseReserve()) return false;
     if (!this.#mayEnter(room)) {
       room.addWaiter(this);
       return false;
@@ -58,6 +58,12 @@ export class RoomClaim implements RoomWaiter, RoomHolder {
     this.#leaveQueues();
     this.outage = outage;
     return true;
+  }
+
+  #mayUseReserve(): boolean {
+    if (this.obstacle !== 'startup') return this.obstacle === undefined;
+    // Each tick offers the turn in the order of arrival. So clients that repeat INFO can't pass new ones.
+    return this.#turn === this.#reserve.room && this.#reserve.admitsStartupCommands;
   }
 
   #mayEnter(room: ForwardingRoom): boolean {
@@ -130,6 +136,9 @@ export class RoomClaim implements RoomWaiter, RoomHolder {
     if (this.#bytes > shortForwardedBytes) this.#room.countBytes(bytes);
     else if (this.#isClosed) this.#room.countAbandoned(bytes);
     else return;
+    if (this.outage !== undefined && this.obstacle === 'startup') {
+      this.#reserve.startupBytes += bytes;
+    }
     if (bytes > 0) {
       this.sinceMs = this.#clock.monotonicMs();
       this.#reserve.holders.add(this);

@@ -3,6 +3,7 @@
  * other shards can use a second, smaller room. They wait for both, and begin in the first one that is free.
  */
 import { ForwardingRoom, type ForwardingRoomOptions } from './forwarding-room.ts';
+import { forwardingLimits } from './limits.ts';
 import { Outage, type RoomHolder } from './outage.ts';
 import type { RequestRouter } from './request-router.ts';
 
@@ -10,11 +11,17 @@ export class RoomReserve {
   readonly room: ForwardingRoom;
   /** The holders of both rooms. */
   readonly holders = new Set<RoomHolder>();
+  /** The part of the reserve that INFO and SCRIPT LOAD have, while they wait briefly for unavailable shards. */
+  startupBytes = 0;
   /** It is valid until the next tick. */
   #outage: Outage | undefined;
 
   constructor(options: ForwardingRoomOptions) {
     this.room = new ForwardingRoom({ ...options, isReserve: true });
+  }
+
+  get admitsStartupCommands(): boolean {
+    return this.startupBytes < this.room.bytesMax * forwardingLimits.startupReserveShare;
   }
 
   /** Returns undefined if all shards answer. The reserve then stays free for the next outage. */
