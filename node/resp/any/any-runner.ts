@@ -376,7 +376,7 @@ export class AnyRunner extends CommandRunner implements Replier {
       const isOwn = length > forwardingLimits.anyRepliesBytes;
       const held = isOwn ? replies : Buffer.from(replies.subarray(0, length));
       this.blocked = 'sending';
-      const onSent = router.beginSending(heldBytes);
+      const onSent = router.beginSending({ bytes: heldBytes, restBytes: rest?.heldBytes ?? 0 });
       output.beginLongValue(new HeldReply(held, { silent, onSent }));
       if (!isHere) owner.sendLongValue();
       return;

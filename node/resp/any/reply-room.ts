@@ -10,6 +10,13 @@ import { forwardingLimits } from './limits.ts';
 import type { ClientRequest } from './request-router.ts';
 import type { RoutedRequest } from './routed-request.ts';
 
+/** The held replies of a client that reads. */
+export interface Sending {
+  readonly bytes: number;
+  /** Later replies of its pipeline. It must collect those in between before it can read them. */
+  readonly restBytes: number;
+}
+
 export class ReplyRoom {
   heldBytes = 0;
   /** When replies that had to wait last got room, monotonic milliseconds. */
@@ -20,6 +27,7 @@ export class ReplyRoom {
   #expectedBytes = 0;
   /** The part of `heldBytes` in long replies that only wait for their clients. */
   #longSendingBytes = 0;
+  readonly #withLongRest = new Set<Sending>();
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -27,16 +35,18 @@ export class ReplyRoom {
 
   /** Whether half of the room is in use. */
   get isCrowded(): boolean {
-    return this.heldBytes - this.#passableBytes > this.#bytesMax / 2;
+    return this.heldBytes - this.#countPassable(this.#longestRestBytes) > this.#bytesMax / 2;
   }
 
   /** The client begins to read these held replies. */
-  beginSending(bytes: number): void {
-    if (this.#isLong(bytes)) this.#longSendingBytes += bytes;
+  beginSending(sending: Sending): void {
+    if (this.#isLong(sending.bytes)) this.#longSendingBytes += sending.bytes;
+    if (this.#isLong(sending.restBytes)) this.#withLongRest.add(sending);
   }
 
-  endSending(bytes: number): void {
-    if (this.#isLong(bytes)) this.#longSendingBytes -= bytes;
+  endSending(sending: Sending): void {
+    if (this.#isLong(sending.bytes)) this.#longSendingBytes -= sending.bytes;
+    this.#withLongRest.delete(sending);
   }
 
   #isLong(bytes: number): boolean {
@@ -44,8 +54,14 @@ export class ReplyRoom {
   }
 
   /** Shorter replies ignore these bytes. They stay within the memory that one client can borrow anyway. */
-  get #passableBytes(): number {
-    return Math.min(this.#longSendingBytes, forwardingLimits.collectedReplyBytesMax);
+  #countPassable(restBytes = 0): number {
+    return Math.min(this.#longSendingBytes + restBytes, forwardingLimits.collectedReplyBytesMax);
+  }
+
+  get #longestRestBytes(): number {
+    let longest = 0;
+    for (const { restBytes } of this.#withLongRest) longest = Math.max(longest, restBytes);
+    return longest;
   }
 
   /** Whether replies that have arrived fit. Expected ones don't count, because their leader may not answer. */
@@ -78,7 +94,11 @@ export class ReplyRoom {
    */
   #fits(bytes: number, request: ClientRequest, usedBytes: number): boolean {
     const { heldBytes = 0, collectedBytes = 0 } = request;
-    const passed = this.#isLong(collectedBytes + bytes) ? 0 : this.#passableBytes;
+    const isLong = this.#isLong(collectedBytes + bytes);
+    // Replies pass only one rest, and only if all else fits completely. So the client of that rest can continue.
+    const neededBytes = usedBytes + bytes - this.#countPassable(this.#longestRestBytes);
+    if (!isLong && neededBytes <= this.#bytesMax) return true;
+    const passed = isLong ? 0 : this.#countPassable();
     const others = usedBytes - passed - heldBytes - collectedBytes;
     if (collectedBytes > 0) return others <= this.#bytesMax;
     return others === 0 || bytes <= heldBytes || others + bytes <= this.#bytesMax;

@@ -29,7 +29,7 @@ import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
 import { mustAwaitBacklog } from './peer-backlog.ts';
 import { ReceiverCounts } from './receiver-counts.ts';
-import { ReplyRoom } from './reply-room.ts';
+import { ReplyRoom, type Sending } from './reply-room.ts';
 import { lostTwice, mayCrash, outOfMemory, repliesLost } from './request-errors.ts';
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
@@ -337,11 +337,11 @@ export class RequestRouter implements Forwarding {
   }
 
   /** The client begins to read these held replies. Returns the function that releases them. */
-  beginSending(bytes: number): () => void {
-    this.#room.beginSending(bytes);
+  beginSending(sending: Sending): () => void {
+    this.#room.beginSending(sending);
     return () => {
-      this.#room.endSending(bytes);
-      this.release(bytes);
+      this.#room.endSending(sending);
+      this.release(sending.bytes);
     };
   }
 

@@ -121,3 +121,27 @@ describe('a reply that is longer than the room for all replies', () => {
     expect(await readEnd(reader)).to.equal('x\r\n:1\r\n');
   });
 });
+
+describe('a long reply that waits behind an unread one of the same pipeline', () => {
+  it('delays no shorter replies of other clients', async () => {
+    await using served = await serveAny(2, {
+      shards: 2,
+      bounds: { inputBytes, outputBytes: 2 ** 21 },
+    });
+    served.lead(0, 0);
+    served.lead(1, 1);
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await using reader = await RawClient.connect(served.ports[0] ?? 0);
+    const value = 'v'.repeat(40_000);
+    await client.expect(['SET', 'c', value], '+OK\r\n');
+    await client.expect(['SETRANGE', 'a', `${valueBytes - 1}`, 'x'], `:${valueBytes}\r\n`);
+    await client.expect(['SETRANGE', 'b', '2999999', 'x'], ':3000000\r\n');
+    reader.socket.pause();
+    // Each leader answers its first command, so `b` arrives before the second `a`.
+    const reads = ['a', 'a', 'b'].map((key) => encode(['GET', key]));
+    reader.send(Buffer.concat([...reads, encode(['EXISTS', 'a'])]));
+    await until(() => reader.socket.readableLength > 0);
+    await client.expect(['GET', 'c'], `$${value.length}\r\n${value}\r\n`);
+    expect(await readEnd(reader)).to.equal('x\r\n:1\r\n');
+  });
+});
