@@ -45,7 +45,7 @@ export const accessLimits = {
   strangerRecordsMax: 512,
   /**
    * TLS connections of a thread that have sent more input before their login than the thread could handle. Each keeps up to
-   * 150 KiB. Fewer: this closes clients that send long pipelines behind their password, if many connect at once.
+   * 150 KiB. Fewer: this closes clients whose long pipelines don't begin with the login, if many connect at once.
    */
   backloggedStrangersMax: 32,
 } as const;

@@ -44,6 +44,7 @@ export class CommandGuard {
   readonly #scripts: Pick<ScriptRunner, 'permission'>;
   /** The revision of the rights with which the last command was checked. */
   #checkedRights = 0;
+  #isFirstStep = true;
 
   constructor(options: RunnerOptions, runner: CommandRunner) {
     this.#options = options;
@@ -99,7 +100,11 @@ export class CommandGuard {
     let at = 0;
     let commands = 0;
     for (let step = 0; at < end && owner.runs; step++) {
-      if (this.#mustStop(step, atOnce) || this.#isStillIncomplete(bytes, at)) break;
+      // A login must not wait for its turn, because only a few strangers can keep the input behind it.
+      const mayBeLogin = this.#isFirstStep && !client.user.isLoggedIn;
+      this.#isFirstStep = false;
+      if (!mayBeLogin && this.#mustStop(step, atOnce)) break;
+      if (this.#isStillIncomplete(bytes, at)) break;
       this.#failOutdatedTransaction();
       const permittedEnd = mayRunAll(client) ? end : this.#findPermitted(bytes, at);
       if (permittedEnd > at) {
@@ -107,7 +112,8 @@ export class CommandGuard {
         // The command of one client can let others continue before it returns.
         const { permission } = this.#scripts;
         this.#scripts.permission = scriptPermission(client.user.limitedKeys);
-        commands += runner.run(base + at, permittedEnd - at, nowMs, monotonicMs, atOnce);
+        const ignoresTime = atOnce || mayBeLogin;
+        commands += runner.run(base + at, permittedEnd - at, nowMs, monotonicMs, ignoresTime);
         this.#scripts.permission = permission;
         const from = at;
         at += runner.consumed;

@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { accessLimits } from '../access/limits.ts';
 import { UserReader } from '../access/read-users.ts';
+import { serverLimits } from '../runtime/limits.ts';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
 import { inputMeter } from '../sockets/input-meter.ts';
@@ -60,9 +61,13 @@ describe('input that waits in TLS connections', () => {
   const surplus = 8;
 
   /** Opens more connections than may keep input without a login. Each sends `text` at once. */
-  async function sendFromMany(port: number, text: string): Promise<TLSSocket[]> {
+  async function sendFromMany(
+    port: number,
+    text: string,
+    count = accessLimits.backloggedStrangersMax + surplus,
+  ): Promise<TLSSocket[]> {
     const sockets: TLSSocket[] = [];
-    while (sockets.length < accessLimits.backloggedStrangersMax + surplus) {
+    while (sockets.length < count) {
       const socket = connect({ port, host: '127.0.0.1', ca });
       await once(socket, 'secureConnect');
       socket.on('error', () => undefined).write(text);
@@ -73,13 +78,26 @@ describe('input that waits in TLS connections', () => {
 
   for (const command of ['HELLO', 'QUIT']) {
     it(`remains only for a few strangers that repeat ${command}`, async () => {
-      await using served = await serveResp({ certificates, users });
+      // On a slow machine, the first connections would otherwise end before the last ones begin.
+      const times = { ...serverLimits, lingerMs: 60_000 };
+      await using served = await serveResp({ certificates, users, times });
       const sockets = await sendFromMany(served.port, `${command}\r\n`.repeat(40_000));
       const user = connect({ port: served.port, host: '127.0.0.1', ca });
       user.write('AUTH secret\r\nINFO stats\r\nQUIT\r\n');
       const info = (await user.toArray()).join('');
       for (const socket of sockets) socket.destroy();
       expect(info).to.contain(`rejected_connections:${surplus}\r\n`);
+    });
+  }
+
+  for (const login of ['AUTH secret', 'HELLO 3 AUTH default secret']) {
+    it(`remains for many users that send it together behind ${login}`, async () => {
+      await using served = await serveResp({ certificates, users });
+      const sockets = await sendFromMany(served.port, '', 2 * accessLimits.backloggedStrangersMax);
+      const reads = `GET ${'k'.repeat(100)}\r\n`.repeat(500);
+      for (const socket of sockets) socket.write(`${login}\r\n${reads}QUIT\r\n`);
+      await Promise.allSettled(sockets.map((socket) => socket.toArray()));
+      expect(served.statistics.sum('connectionsRefused')).to.equal(0);
     });
   }
 
