@@ -90,6 +90,8 @@ describe('commands behind a reply that their client does not read', () => {
   it('end with their connection if commands that wait for the memory of that reply fill the room', async () => {
     await using node = await serveLongValue({ hasReplyRoom: false });
     await node.sendUnread(1);
+    // The silence of the reader only begins when the buffers of the kernel are full.
+    await until(() => node.statistics.sum('unsentBytes') > 0);
     const second = await node.sendUnread(300);
     const { clock } = (node.served.nodes[0] as Served).services;
     const { monotonicMs } = clock;
