@@ -6,7 +6,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import type { InputAllowance } from './input-allowance.ts';
 import type { RespConnection } from './resp-connection.ts';
 
-const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB']);
+const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB', 'CONFIG']);
 
 export const noRoomForArguments =
   'BUSY the memory for commands that wait is full: try again later, or send shorter arguments';
@@ -33,7 +33,8 @@ export function reserveSearchArguments(
 
 /** Treats a long search like a command that waits, whose connection can close at once. `name`: upper case. */
 export function watchSearch(owner: RespConnection, name: string, done: Promise<unknown>): void {
-  if (!searches.has(name)) return;
+  // CLUSTER searches the keys of a slot, but keeps no long arguments.
+  if (!searches.has(name) && name !== 'CLUSTER') return;
   const timer = setTimeout(() => {
     owner.client.isDelayed = true;
     if (!owner.isClosed) owner.advance();

@@ -103,6 +103,10 @@ export interface Services {
   readonly time: ClientTime;
   /** For commands whose replies can take much memory. */
   readonly longReplies: OneAtATime;
+  /** The same for CLIENT LIST, with which an administrator finds the client of an endless search. */
+  readonly clientLists: OneAtATime;
+  /** The SCANs that are collecting a page of full length. */
+  readonly fullScans: Set<object>;
   readonly slowLog: SlowLog;
   readonly scripts: ScriptRunner;
   readonly infoBaseline: InfoBaseline;

@@ -423,6 +423,12 @@ export const serverLimits = {
   delaysKept: 160,
   /** Total length of the keys in one reply to SCAN or GETKEYSINSLOT. */
   scanBytesMax: mebibyte,
+  /** SCANs of a thread that can collect so much at the same time. Each can take 4 MiB with its objects. */
+  fullScansMax: 4,
+  /** Further SCANs return pages of about this length. Each connection can keep one between two slices. */
+  shortScanBytes: 4 * kibibyte,
+  /** Length of the reply to COMMAND INFO with names. All commands and subcommands fit once. */
+  commandInfoBytesMax: 320 * kibibyte,
   /** Keys that one slice examines while it searches the keys of a slot: about 0.3 ms. */
   countKeysSlice: 512,
   /** Keys that GETKEYSINSLOT returns at most, because its reply is written as a whole. */

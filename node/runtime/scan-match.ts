@@ -46,6 +46,7 @@ export async function matchingEntries(
   }
   const matching: Entry[] = [];
   for (const entry of entries) {
+    if (patience.isGone()) break;
     if (!entry.undecided || (await matchInSlices(match, entry.key, patience))) {
       matching.push(entry);
     }

@@ -135,6 +135,8 @@ class DataThread {
       statistics,
       rates: new Rates({ engine, statistics, clock }),
       longReplies: new OneAtATime(),
+      clientLists: new OneAtATime(),
+      fullScans: new Set(),
       slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
       scripts: new ScriptRunner({
         engine,

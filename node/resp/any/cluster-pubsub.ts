@@ -32,10 +32,11 @@ const addCounts: Merge = async (replies) => {
 };
 
 /** Lists each name once. */
-const uniteNames: Merge = async (replies, { services: { time } }) => {
+const uniteNames: Merge = async (replies, { services: { time }, isGone }) => {
   const names = new Map<string, Uint8Array>();
   for (const reply of replies) {
     for (const name of elementsOf(reply)) {
+      if (isGone()) break;
       if (time.isOverAfter(name.length + costOfName)) await time.nextTurn();
       names.set(Buffer.from(name).toString('latin1'), name);
     }
@@ -59,12 +60,16 @@ export const pubsub: ClusterCommand = async (call) => {
   const merge = merges.get(word(call.words[1]));
   if (merge === undefined) return (await runHere(call, pubsubCommand)).bytes();
   const command = encodeCommand(call.words);
-  return coverAllNodes(call, async (nodes) => {
+  const collectReplies = async (nodes: readonly string[]) => {
+    if (call.isGone()) return undefined;
     const own = await runHere(call, pubsubCommand);
     if (own.failed) return own.bytes();
     const others = await Promise.all(nodes.map((node) => askNode(call, node, command)));
     if (others.some(({ length }) => length === 0)) return undefined;
     const replies = [own.bytes(), ...others];
     return errorIn(replies) ?? (await merge(replies, call));
-  });
+  };
+  if (merge !== uniteNames) return coverAllNodes(call, collectReplies);
+  // One client after the other collects the names, so their memory is bounded.
+  return coverAllNodes(call, (nodes) => call.router.longReplies.run(() => collectReplies(nodes)));
 };

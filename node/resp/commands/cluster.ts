@@ -225,8 +225,7 @@ const countKeysInSlot: Subcommand = {
     const slot = parseSlot(call, 'ERR Invalid slot');
     if (slot !== undefined) {
       let count = 0;
-      const { database } = call.connection.client;
-      const isRead = await keysInSlot(call.services, { slot, database }, () => {
+      const isRead = await keysInSlot(call, slot, () => {
         count++;
         return true;
       });
@@ -256,14 +255,14 @@ const getKeysInSlot: Subcommand = {
     }
     const keys: Uint8Array[] = [];
     let bytes = 0;
-    const { database } = call.connection.client;
-    const isRead = await keysInSlot(call.services, { slot, database }, (key) => {
+    const addKey = (key: Uint8Array): boolean => {
       if (keys.length < countMax) {
         keys.push(key);
         bytes += key.length;
       }
       return keys.length < countMax && bytes < serverLimits.scanBytesMax;
-    });
+    };
+    const isRead = await call.services.longReplies.run(() => keysInSlot(call, slot, addKey));
     if (isRead) call.reply.bulks(keys);
     else call.reply.error(busyShard);
   },

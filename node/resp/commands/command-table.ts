@@ -38,17 +38,20 @@ const info: Subcommand = {
   arity: -2,
   usage: '[<command-name> ...]',
   help: ['Return details about multiple commands. Without names: about all.'],
-  run: async (call) => {
-    const { arguments: given, reply } = call;
+  run: (call) => {
+    const { arguments: given, connection, reply } = call;
     if (given.length === 2) return writeAllEntries(call);
-    const { time } = call.services;
-    const entries = given.slice(2).map(entryOf);
-    reply.array(entries.length);
-    for (const entry of entries) {
-      // Some thousand names take longer than a turn should.
-      if (time.isOver) await time.nextTurn();
-      writeEntry(reply, entry);
+    const parts = given
+      .slice(2)
+      .map((name) => encodeEntry(entryOf(name), connection.client.protocol));
+    const { commandInfoBytesMax } = serverLimits;
+    if (parts.reduce((sum, { length }) => sum + length, 0) > commandInfoBytesMax) {
+      return reply.error(
+        `ERR the reply has more than ${commandInfoBytesMax} bytes: name each command only once`,
+      );
     }
+    reply.array(parts.length);
+    for (const part of parts) reply.raw(part);
   },
 };
 
@@ -181,6 +184,21 @@ function encodeOnce(write: (reply: Reply) => void): (call: Call) => undefined {
   };
 }
 
+const encodedEntries = {
+  2: new Map<Entry | undefined, Buffer>(),
+  3: new Map<Entry | undefined, Buffer>(),
+};
+
+/** Encodes each entry only once, because a client can repeat the longest one a thousand times. */
+function encodeEntry(entry: Entry | undefined, protocol: 2 | 3): Buffer {
+  const kept = encodedEntries[protocol].get(entry);
+  if (kept !== undefined) return kept;
+  const reply = new Reply(protocol);
+  writeEntry(reply, entry);
+  encodedEntries[protocol].set(entry, reply.bytes());
+  return reply.bytes();
+}
+
 let entries: readonly Entry[] | undefined;
 
 /** Returns all entries. They are built at the first use. */
@@ -205,9 +223,14 @@ function table(): readonly Entry[] {
   return entries;
 }
 
+let entriesByName: ReadonlyMap<string, Entry> | undefined;
+
 function entryOf(name: Buffer | undefined): Entry | undefined {
-  const wanted = word(name).toLowerCase();
-  const [container] = wanted.split('|', 1);
-  const entry = table().find((one) => one.name === container);
-  return entry?.name === wanted ? entry : entry?.subcommands.find((one) => one.name === wanted);
+  entriesByName ??= new Map(
+    table()
+      .flatMap((entry) => [entry, ...entry.subcommands])
+      .map((entry) => [entry.name, entry]),
+  );
+  // All names are shorter than 128 bytes.
+  return entriesByName.get(name?.toString('latin1', 0, 128).toLowerCase() ?? '');
 }

@@ -48,7 +48,7 @@ const get: Subcommand = {
   arity: -3,
   usage: '<pattern> [<pattern> ...]',
   help: ['Return parameters matching the glob-like <pattern>s and their values.'],
-  run: async ({ arguments: given, services, reply }) => {
+  run: async ({ arguments: given, connection, services, reply }) => {
     const known = parameters(services);
     /** The matching parameters: their names, and how the reply spells them. */
     const found = new Map<string, string>();
@@ -69,6 +69,7 @@ const get: Subcommand = {
       }
       if (services.time.isOver) {
         await services.time.nextTurn();
+        if (connection.isClosed) break;
       }
     }
     reply.map(found.size);

@@ -3,10 +3,12 @@ import { Glob } from '../../engine/glob.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { matchInSlices } from '../../runtime/scan-match.ts';
 import type { SubscriptionKind } from '../pubsub/subscriptions.ts';
+import { Reply } from '../resp-reply.ts';
 import { type Call, container, type Subcommand } from './command.ts';
 
 function listSubcommand(name: string, kind: SubscriptionKind, help: string): Subcommand {
-  return { name, arity: -2, usage: '[<pattern>]', help: [help], run: (call) => list(call, kind) };
+  const run = (call: Call) => call.services.longReplies.run(() => list(call, kind));
+  return { name, arity: -2, usage: '[<pattern>]', help: [help], run };
 }
 
 async function list(call: Call, kind: SubscriptionKind): Promise<void> {
@@ -23,17 +25,19 @@ async function list(call: Call, kind: SubscriptionKind): Promise<void> {
   const { time } = services;
   const patience = { time, isGone: () => connection.isClosed };
   const glob = given[2] === undefined ? undefined : new Glob(given[2]);
-  const found: Buffer[] = [];
+  // The number of names precedes them, and is known only afterwards.
+  const found = new Reply(connection.client.protocol);
+  let count = 0;
   for (const name of services.pubsub.interest.names(kind)) {
+    if (connection.isClosed) break;
     const text = Buffer.from(name, 'latin1');
     if (time.isOverAfter(text.length + costOfName)) await time.nextTurn();
-    if (glob === undefined || (await matchInSlices(glob, text, patience))) found.push(text);
+    if (glob !== undefined && !(await matchInSlices(glob, text, patience))) continue;
+    found.bulk(text);
+    count++;
   }
-  reply.array(found.length);
-  for (const text of found) {
-    if (time.isOverAfter(text.length + costOfName)) await time.nextTurn();
-    reply.bulk(text);
-  }
+  reply.array(count);
+  reply.raw(found.bytes());
 }
 
 /** The cost of a name in a list, expressed in bytes of commands. */

@@ -2,7 +2,6 @@ import { slotOfDatabase } from '../../engine/database-functions.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { cellOfSlot, cursorOfCell } from '../../engine/scan-cursor.ts';
 import type { CellRange } from '../../engine/types.ts';
-import type { Services } from '../resp-context.ts';
 import { type Call, coveredShards, type ServerCommand } from './command.ts';
 import { busyShard, ShardPatience } from './shard-patience.ts';
 
@@ -23,8 +22,8 @@ export const randomKey: ServerCommand = {
     const { database } = call.connection.client;
     const cell = randomCell(services.engine.cellsOf(shard), database);
     const start = cursorOfCell(cell) + BigInt(Math.floor(Math.random() * 2 ** hashBits));
-    const behind = await findKey(services, { shard, database }, start);
-    const key = behind === undefined ? await findKey(services, { shard, database }, 0n) : behind;
+    const behind = await findKey(call, { shard, database }, start);
+    const key = behind === undefined ? await findKey(call, { shard, database }, 0n) : behind;
     if (key === 'busy') return reply.error(busyShard);
     return key === undefined ? reply.null() : reply.bulk(key);
   },
@@ -60,7 +59,7 @@ function randomShard(call: Call): number | undefined {
 }
 
 async function findKey(
-  services: Services,
+  { connection, services }: Call,
   { shard, database }: { readonly shard: number; readonly database: number },
   start: bigint,
 ): Promise<Uint8Array | 'busy' | undefined> {
@@ -69,6 +68,7 @@ async function findKey(
   const options = { keysMax: sampleKeys, bytesMax: 65_536, withValues: false, database };
   let cursor = start;
   for (;;) {
+    if (connection.isClosed) return 'busy';
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
     if (part.status === 'not-leader') return 'busy';
     if (part.status === 'park') {

@@ -57,15 +57,22 @@ export const scan: ServerCommand = {
       return reply.error(options.error);
     }
     const isGone = () => connection.isClosed;
-    const { engine } = services;
+    const { engine, fullScans } = services;
     const { database } = connection.client;
+    // A page can have any length, so a SCAN need not wait for the memory of others.
+    if (fullScans.size < serverLimits.fullScansMax) fullScans.add(call);
+    const bytesMax = fullScans.has(call) ? serverLimits.scanBytesMax : serverLimits.shortScanBytes;
     const found = await coverSplits(call, () => {
       const ranges = coveredShards(call)
         .map((shard) => ({ shard, ...engine.cellsOf(shard) }))
         .sort((a, b) => a.first - b.first);
       const endCursor = endCursorOf(call, ranges);
-      return collect({ ...services, isGone, database }, { cursor, ranges, endCursor, options });
+      return collect(
+        { ...services, isGone, database },
+        { cursor, ranges, endCursor, options, bytesMax },
+      );
     });
+    fullScans.delete(call);
     if (found === undefined) {
       return reply.error('TRYAGAIN The shard that the cursor is in is busy, try again later');
     }
@@ -81,6 +88,8 @@ interface Scan {
   /** The cursor that the client gets behind the last range. */
   readonly endCursor: bigint;
   readonly options: Options;
+  /** The page ends when its keys have this length. */
+  readonly bytesMax: number;
 }
 
 /** A scan of a single shard continues with the next one, which another node can lead. */
@@ -94,11 +103,11 @@ function endCursorOf({ connection }: Call, ranges: readonly LedRange[]): bigint 
 
 /**
  * Returns keys from the cursor on; undefined: a shard could not be read within the time that a
- * command may wait.
+ * command may wait, or the client has gone.
  */
 async function collect(
   services: Scanned,
-  { cursor: from, ranges, endCursor, options }: Scan,
+  { cursor: from, ranges, endCursor, options, bytesMax }: Scan,
 ): Promise<{ readonly cursor: bigint; readonly keys: readonly Uint8Array[] } | undefined> {
   const { engine, clock, database, time } = services;
   const deadlineMs = clock.monotonicMs() + services.settings().promiseMilliseconds;
@@ -111,6 +120,7 @@ async function collect(
   // A client that gets its own cursor back would never finish.
   const hasAdvanced = () => cursor >> hiddenCursorBits > from >> hiddenCursorBits;
   for (let range = ranges[index]; range !== undefined; range = ranges[index]) {
+    if (services.isGone()) return undefined;
     const { shard, first, end } = range;
     if (cursor <= cursorOfCell(first) && engine.shardStatistics(shard).keys === 0) {
       cursor = cursorOfCell(end);
@@ -119,7 +129,7 @@ async function collect(
     }
     const scanOptions: ScanOptions = {
       keysMax: Math.max(1, Math.min(left, serverLimits.scanKeysSlice)),
-      bytesMax: serverLimits.scanBytesMax,
+      bytesMax,
       withValues: false,
       database,
       ...(options.match === undefined ? {} : { match: options.match }),
@@ -147,7 +157,7 @@ async function collect(
     const isAtEnd = part.status !== 'ok' || part.cursor === 0n;
     cursor = isAtEnd ? cursorOfCell(end) : part.cursor;
     if (isAtEnd) index++;
-    const isFull = left <= 0 || turns <= 0 || bytes >= serverLimits.scanBytesMax;
+    const isFull = left <= 0 || turns <= 0 || bytes >= bytesMax;
     if (isFull && hasAdvanced()) {
       return { cursor: index === ranges.length ? endCursor : cursor, keys };
     }

@@ -1,21 +1,22 @@
 import { slotInDatabase } from '../../engine/database-functions.ts';
 import { cellOfCursor, cellOfSlot, cursorOfCell } from '../../engine/scan-cursor.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import type { Services } from '../resp-context.ts';
+import type { Call } from './command.ts';
 import { ShardPatience } from './shard-patience.ts';
 
 /**
  * Calls `take` with each key of a slot and a database until it returns false. The engine keeps the keys of 16
  * slots together, in a cell. So this scans one cell, in one slice for each event-loop turn, and
  * other commands run in between. Finds no keys if this node does not lead the slot. Returns false if
- * the shard was busy for too long.
+ * the shard was busy for too long, or the connection has closed.
  */
 export async function keysInSlot(
-  services: Services,
-  { slot, database }: { readonly slot: number; readonly database: number },
+  { connection, services }: Call,
+  slot: number,
   take: (key: Uint8Array) => boolean,
 ): Promise<boolean> {
   const { engine, clock, time } = services;
+  const { database } = connection.client;
   const shard = engine.shardOfSlot(slot);
   const patience = new ShardPatience(services, shard);
   const options = {
@@ -28,6 +29,8 @@ export async function keysInSlot(
   let cursor = cursorOfCell(cell);
   let done = false;
   while (!done) {
+    if (time.isOver) await time.nextTurn();
+    if (connection.isClosed) return false;
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
     if (part.status === 'not-leader') {
       return true;
@@ -43,9 +46,6 @@ export async function keysInSlot(
       }
       cursor = part.cursor;
       done = cellOfCursor(cursor) !== cell || cursor === 0n;
-    }
-    if (time.isOver) {
-      await time.nextTurn();
     }
   }
   return true;

@@ -120,6 +120,8 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       statistics,
       rates: new Rates({ engine: own, statistics, clock }),
       longReplies: new OneAtATime(),
+      clientLists: new OneAtATime(),
+      fullScans: new Set(),
       slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
       scripts: new ScriptRunner({
         engine: own,
