@@ -41,6 +41,8 @@ export const accessLimits = {
    * such connections can delay users and heartbeats.
    */
   strangerStepsMax: 2,
+  /** A first command with a login up to this length doesn't wait for its turn. Longer: strangers can delay heartbeats. */
+  promptLoginBytesMax: 256,
   /** TLS records of a connection without a login in one turn. A login fits even if each byte has its own record. */
   strangerRecordsMax: 512,
   /**

@@ -101,9 +101,9 @@ export class CommandGuard {
     let commands = 0;
     for (let step = 0; at < end && owner.runs; step++) {
       // A login must not wait for its turn, because only a few strangers can keep the input behind it.
-      const mayBeLogin = this.#isFirstStep && !client.user.isLoggedIn;
+      const isLogin = this.#isFirstStep && !client.user.isLoggedIn && beginsWithLogin(bytes);
       this.#isFirstStep = false;
-      if (!mayBeLogin && this.#mustStop(step, atOnce)) break;
+      if (!isLogin && this.#mustStop(step, atOnce)) break;
       if (this.#isStillIncomplete(bytes, at)) break;
       this.#failOutdatedTransaction();
       const permittedEnd = mayRunAll(client) ? end : this.#findPermitted(bytes, at);
@@ -112,7 +112,7 @@ export class CommandGuard {
         // The command of one client can let others continue before it returns.
         const { permission } = this.#scripts;
         this.#scripts.permission = scriptPermission(client.user.limitedKeys);
-        const ignoresTime = atOnce || mayBeLogin;
+        const ignoresTime = atOnce || isLogin;
         commands += runner.run(base + at, permittedEnd - at, nowMs, monotonicMs, ignoresTime);
         this.#scripts.permission = permission;
         const from = at;
@@ -434,4 +434,14 @@ function findKeyProblem(user: User, row: CommandRow): string | undefined {
 
 function allWords(): Buffer[] {
   return Array.from({ length: reader.count }, (_, index) => Buffer.from(reader.argument(index)));
+}
+
+/** Whether the first command is a short login. Others could stall the thread, if thousands of strangers sent them at once. */
+function beginsWithLogin(bytes: Uint8Array): boolean {
+  // Inline commands take longer to read, and libraries don't send them.
+  if (bytes[0] !== star) return false;
+  if (readCommand(bytes.subarray(0, accessLimits.promptLoginBytesMax), 0) === 0) return false;
+  const name = reader.row()?.name;
+  // The longest form is HELLO 3 AUTH user password SETNAME name.
+  return reader.count <= 7 && (name === 'AUTH' || name === 'HELLO');
 }

@@ -9,6 +9,7 @@ import { accessLimits } from '../access/limits.ts';
 import { UserReader } from '../access/read-users.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
+import { encode } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
 import { inputMeter } from '../sockets/input-meter.ts';
 
@@ -95,7 +96,7 @@ describe('input that waits in TLS connections', () => {
       await using served = await serveResp({ certificates, users });
       const sockets = await sendFromMany(served.port, '', 2 * accessLimits.backloggedStrangersMax);
       const reads = `GET ${'k'.repeat(100)}\r\n`.repeat(500);
-      for (const socket of sockets) socket.write(`${login}\r\n${reads}QUIT\r\n`);
+      for (const socket of sockets) socket.write(`${encode(login.split(' '))}${reads}QUIT\r\n`);
       await Promise.allSettled(sockets.map((socket) => socket.toArray()));
       expect(served.statistics.sum('connectionsRefused')).to.equal(0);
     });
@@ -104,7 +105,10 @@ describe('input that waits in TLS connections', () => {
   it('remains for all users', async () => {
     await using served = await serveResp({ certificates, users });
     const reads = `GET ${'k'.repeat(1000)}\r\n`.repeat(200);
-    const sockets = await sendFromMany(served.port, `AUTH secret\r\nBLPOP a 1\r\n${reads}QUIT\r\n`);
+    const sockets = await sendFromMany(
+      served.port,
+      `${encode(['AUTH', 'secret'])}BLPOP a 1\r\n${reads}QUIT\r\n`,
+    );
     for (const socket of sockets) {
       const replies = (await socket.toArray()).join('');
       expect(replies).to.equal(`+OK\r\n*-1\r\n${'$-1\r\n'.repeat(200)}+OK\r\n`);
