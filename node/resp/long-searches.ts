@@ -11,7 +11,7 @@ const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB', 'CONFIG
 export const noRoomForArguments =
   'BUSY the memory for commands that wait is full: try again later, or send shorter arguments';
 
-/** CLIENT LIST can wait behind a search. `name`: upper case. */
+/** CLIENT LIST can wait behind thousands of others. `name`: upper case. */
 export const canWaitForHours = (name: string): boolean => searches.has(name) || name === 'CLIENT';
 
 const releaseNothing = (): void => {};

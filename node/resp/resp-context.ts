@@ -9,7 +9,6 @@ import type { Engine } from '../engine/types.ts';
 import type { Batches } from '../replication/batches.ts';
 import type { ClientTime } from '../runtime/client-time.ts';
 import type { Clock } from '../runtime/clock.ts';
-import type { OneAtATime } from '../runtime/one-at-a-time.ts';
 import type { Rates } from '../runtime/rates.ts';
 import type { ProcessStatistics, ThreadStatistics } from '../runtime/statistics.ts';
 import type { NodeIdentity, Topology } from '../runtime/topology.ts';
@@ -32,6 +31,7 @@ import type { Answer, Question } from './questions.ts';
 import type { ReceivedInput } from './received-input.ts';
 import type { RespConnection } from './resp-connection.ts';
 import type { Reply } from './resp-reply.ts';
+import type { SlicedReads } from './sliced-reads.ts';
 import type { SlowLog } from './slow-log.ts';
 import type { Sender } from './slow-senders.ts';
 import type { Tracking } from './tracking/tracking.ts';
@@ -101,12 +101,7 @@ export interface Services {
   readonly batches: Batches;
   readonly turn: Turn;
   readonly time: ClientTime;
-  /** For commands whose replies can take much memory. */
-  readonly longReplies: OneAtATime;
-  /** The same for CLIENT LIST, with which an administrator finds the client of an endless search. */
-  readonly clientLists: OneAtATime;
-  /** The SCANs that are collecting a page of full length. */
-  readonly fullScans: Set<object>;
+  readonly reads: SlicedReads;
   readonly slowLog: SlowLog;
   readonly scripts: ScriptRunner;
   readonly infoBaseline: InfoBaseline;

@@ -30,6 +30,7 @@ import type { Question } from '../resp/questions.ts';
 import type { Services } from '../resp/resp-context.ts';
 import { RespServer } from '../resp/resp-server.ts';
 import type { AnyPort } from '../resp/resp-server-options.ts';
+import { SlicedReads } from '../resp/sliced-reads.ts';
 import { SlowLog } from '../resp/slow-log.ts';
 import { TopologyHolder } from '../resp/topology-holder.ts';
 import { Tracking } from '../resp/tracking/tracking.ts';
@@ -42,7 +43,6 @@ import { listen } from '../runtime/listen.ts';
 import { makeLog } from '../runtime/log.ts';
 import { watchLoopDelay } from '../runtime/loop-delay.ts';
 import { recordPeakMemory } from '../runtime/memory-figures.ts';
-import { OneAtATime } from '../runtime/one-at-a-time.ts';
 import { PeerRefusals } from '../runtime/peer-refusals.ts';
 import { readMicroseconds } from '../runtime/precise-time.ts';
 import { observeProcessMemory } from '../runtime/process-memory.ts';
@@ -134,9 +134,7 @@ class DataThread {
       topology: this.#topology,
       statistics,
       rates: new Rates({ engine, statistics, clock }),
-      longReplies: new OneAtATime(),
-      clientLists: new OneAtATime(),
-      fullScans: new Set(),
+      reads: new SlicedReads(),
       slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
       scripts: new ScriptRunner({
         engine,

@@ -21,7 +21,9 @@ const tooLong = Buffer.from(
 
 /** One client after the other collects the lines, so their memory is bounded. */
 export const listClients: ClusterCommand = (call) =>
-  coverAllNodes(call, (nodes) => call.router.longReplies.run(() => collectClients(call, nodes)));
+  coverAllNodes(call, (nodes) =>
+    call.router.reads.clientLists.run(() => collectClients(call, nodes), call.isGone),
+  );
 
 async function collectClients(
   call: ClusterCall,

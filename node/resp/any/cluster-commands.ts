@@ -73,9 +73,9 @@ const flushDatabase: ClusterCommand = async (call) => {
 const keys: ClusterCommand = async (call) => {
   if (call.database !== 0) return askSlot(call, slotOfDatabase(call.database));
   let replies: Uint8Array[] = [];
-  await call.router.longReplies.run(async () => {
+  await call.router.reads.keyLists.run(async () => {
     if (!call.isGone()) replies = await askAllShards(call, call.words);
-  });
+  }, call.isGone);
   const lists = replies.map((reply) => {
     const start = reply.indexOf(0x0a) + 1;
     return {

@@ -71,5 +71,7 @@ export const pubsub: ClusterCommand = async (call) => {
   };
   if (merge !== uniteNames) return coverAllNodes(call, collectReplies);
   // One client after the other collects the names, so their memory is bounded.
-  return coverAllNodes(call, (nodes) => call.router.longReplies.run(() => collectReplies(nodes)));
+  return coverAllNodes(call, (nodes) =>
+    call.router.reads.channelLists.run(() => collectReplies(nodes), call.isGone),
+  );
 };

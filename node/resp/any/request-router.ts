@@ -19,11 +19,11 @@ import type {
   RequestConnection,
 } from '../../replication/peers/forwarded-messages.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { OneAtATime } from '../../runtime/one-at-a-time.ts';
 import { spareLimits } from '../../runtime/spare-limits.ts';
 import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
+import { SlicedReads } from '../sliced-reads.ts';
 import { IncomingRequests } from './incoming-requests.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
@@ -112,7 +112,7 @@ export class RequestRouter implements Forwarding {
   readonly services: Services;
   readonly receiverCounts = new ReceiverCounts(this);
   /** Commands that collect long replies of all shards. */
-  readonly longReplies = new OneAtATime();
+  readonly reads = new SlicedReads();
   /** Shards that have not answered `askAvailableShards` the last time, by the command. */
   readonly unavailableShards = { info: new Set<number>(), script: new Set<number>() };
   readonly #options: RouterOptions;

@@ -52,14 +52,17 @@ const list: Subcommand = {
     }
     const { skipMe = false, ...filter } = selected;
     const notIds = skipMe ? [connection.client.id] : [];
-    return services.clientLists.run(async () => {
-      if (connection.isClosed) return reply.verbatim('');
-      const answers = await askEveryThread(
-        { services, reply },
-        { kind: 'clients', filter: { ...filter, notIds } },
-      );
-      if (answers !== undefined) reply.verbatim(answers.map(({ lines }) => lines).join(''));
-    });
+    return services.reads.clientLists.run(
+      async () => {
+        if (connection.isClosed) return reply.verbatim('');
+        const answers = await askEveryThread(
+          { services, reply },
+          { kind: 'clients', filter: { ...filter, notIds } },
+        );
+        if (answers !== undefined) reply.verbatim(answers.map(({ lines }) => lines).join(''));
+      },
+      () => connection.isClosed,
+    );
   },
 };
 

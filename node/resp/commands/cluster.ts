@@ -262,7 +262,10 @@ const getKeysInSlot: Subcommand = {
       }
       return keys.length < countMax && bytes < serverLimits.scanBytesMax;
     };
-    const isRead = await call.services.longReplies.run(() => keysInSlot(call, slot, addKey));
+    const isRead = await call.services.reads.keyLists.run(
+      () => keysInSlot(call, slot, addKey),
+      () => call.connection.isClosed,
+    );
     if (isRead) call.reply.bulks(keys);
     else call.reply.error(busyShard);
   },

@@ -11,7 +11,7 @@ describe('commands for all keys that must wait', () => {
     withClient(async (client, { engine, services, lead }) => {
       await client.expect(['SELECT', '6'], '+OK\r\n');
       await client.expect(['SET', 'a', '1'], '+OK\r\n');
-      services.longReplies.run = (task) => {
+      services.reads.keyLists.run = (task) => {
         lead(engine.shardOfSlot(slotOfDatabase(6)), false);
         return task();
       };

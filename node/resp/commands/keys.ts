@@ -12,7 +12,11 @@ import { busyShard, ShardPatience } from './shard-patience.ts';
 export const keys: ServerCommand = {
   name: 'KEYS',
   arity: 2,
-  run: (call) => call.services.longReplies.run(() => listKeys(call)),
+  run: (call) =>
+    call.services.reads.keyLists.run(
+      () => listKeys(call),
+      () => call.connection.isClosed,
+    ),
 };
 
 async function listKeys(call: Call): Promise<void> {

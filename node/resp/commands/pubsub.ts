@@ -7,7 +7,11 @@ import { Reply } from '../resp-reply.ts';
 import { type Call, container, type Subcommand } from './command.ts';
 
 function listSubcommand(name: string, kind: SubscriptionKind, help: string): Subcommand {
-  const run = (call: Call) => call.services.longReplies.run(() => list(call, kind));
+  const run = (call: Call) =>
+    call.services.reads.channelLists.run(
+      () => list(call, kind),
+      () => call.connection.isClosed,
+    );
   return { name, arity: -2, usage: '[<pattern>]', help: [help], run };
 }
 

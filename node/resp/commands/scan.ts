@@ -57,7 +57,8 @@ export const scan: ServerCommand = {
       return reply.error(options.error);
     }
     const isGone = () => connection.isClosed;
-    const { engine, fullScans } = services;
+    const { engine } = services;
+    const { fullScans } = services.reads;
     const { database } = connection.client;
     // A page can have any length, so a SCAN need not wait for the memory of others.
     if (fullScans.size < serverLimits.fullScansMax) fullScans.add(call);

@@ -20,12 +20,12 @@ import { type MeshPorts, makeThreadMesh } from '../../resp/pubsub/thread-mesh.ts
 import type { Services } from '../../resp/resp-context.ts';
 import { RespServer } from '../../resp/resp-server.ts';
 import type { AnyPort, RespOptions, Times } from '../../resp/resp-server-options.ts';
+import { SlicedReads } from '../../resp/sliced-reads.ts';
 import { SlowLog } from '../../resp/slow-log.ts';
 import { TopologyHolder } from '../../resp/topology-holder.ts';
 import { Tracking } from '../../resp/tracking/tracking.ts';
 import { ClientTime } from '../../runtime/client-time.ts';
 import { type Clock, systemClock } from '../../runtime/clock.ts';
-import { OneAtATime } from '../../runtime/one-at-a-time.ts';
 import { readMicroseconds } from '../../runtime/precise-time.ts';
 import { Rates } from '../../runtime/rates.ts';
 import { makeStatistics, ProcessStatistics } from '../../runtime/statistics.ts';
@@ -119,9 +119,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       topology,
       statistics,
       rates: new Rates({ engine: own, statistics, clock }),
-      longReplies: new OneAtATime(),
-      clientLists: new OneAtATime(),
-      fullScans: new Set(),
+      reads: new SlicedReads(),
       slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
       scripts: new ScriptRunner({
         engine: own,
