@@ -43,6 +43,8 @@ export const accessLimits = {
   strangerStepsMax: 2,
   /** A first command with a login up to this length doesn't wait for its turn. Longer: strangers can delay heartbeats. */
   promptLoginBytesMax: 256,
+  /** The longest login is HELLO 3 AUTH user password SETNAME name. */
+  loginArgumentsMax: 7,
   /** TLS records of a connection without a login in one turn. A login fits even if each byte has its own record. */
   strangerRecordsMax: 512,
   /**

@@ -442,6 +442,5 @@ function beginsWithLogin(bytes: Uint8Array): boolean {
   if (bytes[0] !== star) return false;
   if (readCommand(bytes.subarray(0, accessLimits.promptLoginBytesMax), 0) === 0) return false;
   const name = reader.row()?.name;
-  // The longest form is HELLO 3 AUTH user password SETNAME name.
-  return reader.count <= 7 && (name === 'AUTH' || name === 'HELLO');
+  return reader.count <= accessLimits.loginArgumentsMax && (name === 'AUTH' || name === 'HELLO');
 }

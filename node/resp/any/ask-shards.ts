@@ -62,6 +62,7 @@ export function isStartupCommand(words: readonly Uint8Array[]): boolean {
   return name === 'INFO' && !words.some((given) => word(given) === 'KEYSPACE');
 }
 
+/** Like `askShard`, with a deadline. It is shorter for a shard that missed the last one, so new clients start quickly. */
 function askBriefly(call: ClusterCall, slots: SlotRange, command: Uint8Array): Promise<Uint8Array> {
   const { engine, settings } = call.services;
   const { info, script } = call.router.unavailableShards;
