@@ -1,7 +1,7 @@
 /** The state of one client connection that CLIENT commands show and change. */
 import type { User } from '../access/user.ts';
 import type { Gathered } from '../engine/types.ts';
-import { serverLimits } from '../runtime/limits.ts';
+import { inputLimits } from './limits.ts';
 import type { ClientSubscriptions } from './pubsub/subscriptions.ts';
 import type { ClientTracking } from './tracking/client-tracking.ts';
 import type { WaitingClient } from './waiting-clients.ts';
@@ -123,7 +123,7 @@ export class Client {
    * a client that waits for elements loses none when it has gone.
    */
   readsWhileWaiting(heldBytes: number): boolean {
-    return this.isWaiting && heldBytes <= serverLimits.waitingInputBytesMax;
+    return this.isWaiting && heldBytes <= inputLimits.waitingInputBytesMax;
   }
 
   /**

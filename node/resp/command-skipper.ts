@@ -3,7 +3,7 @@
  * its connection can stay open. The skipper receives the command from its first byte, in pieces of any
  * length. The engine has already validated the part of the frame that had arrived.
  */
-import { serverLimits } from '../runtime/limits.ts';
+import { inputLimits } from './limits.ts';
 
 const star = 0x2a;
 const lineFeed = 0x0a;
@@ -42,7 +42,7 @@ export class CommandSkipper {
    * Returns how many of these bytes belong to the command, and whether the command ends with them.
    */
   skip(bytes: Uint8Array): { readonly length: number; readonly isOver: boolean } {
-    const head = bytes.subarray(0, serverLimits.skippedHeadBytes - this.#head.length);
+    const head = bytes.subarray(0, inputLimits.skippedHeadBytes - this.#head.length);
     this.#head += String.fromCharCode(...head);
     let at = 0;
     while (at < bytes.length) {

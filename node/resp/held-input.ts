@@ -4,9 +4,9 @@
  * arena. `InputAllowance` bounds both for a whole thread.
  */
 
-import { serverLimits } from '../runtime/limits.ts';
 import { frameEnd } from './frame.ts';
 import type { InputAllowance, Place } from './input-allowance.ts';
+import { inputLimits } from './limits.ts';
 
 const nothing = new Uint8Array(0);
 
@@ -96,7 +96,7 @@ export class HeldInput {
     }
     this.#length = rest;
     if (rest === 0) {
-      this.#release(serverLimits.heldKeptBytesMax);
+      this.#release(inputLimits.heldKeptBytesMax);
     }
   }
 
@@ -166,7 +166,7 @@ export class HeldInput {
   }
 
   #grow(length: number, needed: number): boolean {
-    const { heldLocalBytesMax, heldFirstBytes } = serverLimits;
+    const { heldLocalBytesMax, heldFirstBytes } = inputLimits;
     this.#memoryIsFull = false;
     // Doubling copies each byte a constant number of times, even if a command arrives in many
     // pieces.
@@ -175,7 +175,7 @@ export class HeldInput {
       capacity *= 2;
     }
     if (capacity <= heldLocalBytesMax && this.#address === 0) {
-      const prefersArena = this.#allowance.prefersArena && length > serverLimits.heldKeptBytesMax;
+      const prefersArena = this.#allowance.prefersArena && length > inputLimits.heldKeptBytesMax;
       if (prefersArena && this.#isWhole() && this.#growArena(length)) return true;
       this.#memoryIsFull = false;
       return this.#growLocal(capacity);
@@ -184,7 +184,7 @@ export class HeldInput {
     const isAnnounced = needed >= length && (needed <= heldFirstBytes || length > heldFirstBytes);
     const wanted = Math.max(length, Math.min(capacity, this.#allowance.commandBytesMax));
     // With many arguments, `needed` grows in thousands of small steps, and each would copy all bytes.
-    const hasManyParts = this.#growths >= serverLimits.heldExactGrowthsMax && wanted > needed;
+    const hasManyParts = this.#growths >= inputLimits.heldExactGrowthsMax && wanted > needed;
     if (isAnnounced && hasManyParts && this.#growArena(wanted)) return true;
     if (this.#growArena(isAnnounced ? needed : wanted)) return true;
     // Only closing the connection could refuse whole commands. So they wait on the heap while the arena is full.

@@ -10,6 +10,7 @@ import type { Engine } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { recordRecentPeak } from '../runtime/recent-peak.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
+import { inputLimits } from './limits.ts';
 
 /** The last reply of a connection whose input is dropped. */
 export const noRoomForInput = 'BUSY too many commands are waiting, try again later';
@@ -62,13 +63,13 @@ export class InputAllowance {
     // twice for a moment.
     this.commandBytesMax = valueBytesMax + serverLimits.commandOverheadBytes;
     const arena = Math.max(
-      (budgetBytes * serverLimits.heldArenaShare) / threads,
-      (2 * this.commandBytesMax) / (1 - serverLimits.wholeInputShare),
+      (budgetBytes * inputLimits.heldArenaShare) / threads,
+      (2 * this.commandBytesMax) / (1 - inputLimits.wholeInputShare),
     );
     this.#bytesMax = { heap: heapBytesMax, arena };
     // The longest transaction fits, also if half of each block stays unused.
     this.#queuedArenaBytesMax = Math.max(
-      (budgetBytes * serverLimits.queuedArenaShare) / threads,
+      (budgetBytes * inputLimits.queuedArenaShare) / threads,
       2 * this.commandBytesMax,
     );
   }
@@ -80,8 +81,7 @@ export class InputAllowance {
   /** Whether short input should wait in the arena. So many commands can wait for the forwarding room that they would fill the heap. */
   get prefersArena(): boolean {
     return (
-      this.isForwarding &&
-      this.#bytes.heap > this.#bytesMax.heap * serverLimits.forwardingInputShare
+      this.isForwarding && this.#bytes.heap > this.#bytesMax.heap * inputLimits.forwardingInputShare
     );
   }
 
@@ -100,7 +100,7 @@ export class InputAllowance {
    * reserved for such commands.
    */
   takeBytes(place: Place, bytes: number, isWhole = false): boolean {
-    const share = isWhole ? 1 : 1 - serverLimits.wholeInputShare;
+    const share = isWhole ? 1 : 1 - inputLimits.wholeInputShare;
     while (this.#sharedBytes(place) + bytes > this.#bytesMax[place] * share) {
       if (this.#options.cutOffSlowest(place)) continue;
       this.#shortages.add(place);
@@ -128,7 +128,7 @@ export class InputAllowance {
   takeShortages(): { readonly place: Place; readonly bytesMax: number }[] {
     const places = [...this.#shortages];
     this.#shortages.clear();
-    const share = 1 - serverLimits.wholeInputShare;
+    const share = 1 - inputLimits.wholeInputShare;
     return places.map((place) => ({
       place,
       bytesMax: this.#bytesMax[place] * share - (place === 'heap' ? this.#queued.heap : 0),
@@ -159,7 +159,7 @@ export class InputAllowance {
    * that is reserved for short transactions. Returns false if there is none.
    */
   takeQueued(place: Place, bytes: number, usesReserve = false): boolean {
-    const { queuedHeapShare, queuedLongHeapShare } = serverLimits;
+    const { queuedHeapShare, queuedLongHeapShare } = inputLimits;
     const total = this.#queued[place] + bytes;
     if (place === 'heap') {
       const share = usesReserve ? queuedHeapShare : queuedLongHeapShare;

@@ -2,11 +2,11 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeHarness } from '../engine/testing/engine-harness.ts';
 import { systemClock } from '../runtime/clock.ts';
-import { serverLimits } from '../runtime/limits.ts';
 import { makeStatistics, ProcessStatistics, type ThreadStatistics } from '../runtime/statistics.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
 import { type ChunkSender, Intake } from './intake.ts';
+import { inputLimits } from './limits.ts';
 import { Outbox } from './outbox.ts';
 
 function makeIntake({ full = false } = {}) {
@@ -45,7 +45,7 @@ describe('intake', () => {
 
   it('accepts no long chunk, and none without memory', () => {
     const { intake, sender } = makeIntake();
-    const { intakeChunkBytesMax } = serverLimits;
+    const { intakeChunkBytesMax } = inputLimits;
     expect(intake.takeChunk(sender('a'), Buffer.alloc(intakeChunkBytesMax))).to.equal(true);
     expect(intake.takeChunk(sender('b'), Buffer.alloc(intakeChunkBytesMax + 1))).to.equal(false);
     const poor = makeIntake({ full: true });
@@ -54,10 +54,10 @@ describe('intake', () => {
     expect(one.taken).to.equal(false);
   });
 
-  for (const length of [1, serverLimits.intakeChunkBytesMax]) {
+  for (const length of [1, inputLimits.intakeChunkBytesMax]) {
     it(`runs its chunks when it is full, with chunks of ${length}`, async () => {
       const { intake, sender, ran } = makeIntake();
-      const count = serverLimits.intakeChunksMax * 2 + 1;
+      const count = inputLimits.intakeChunksMax * 2 + 1;
       for (let index = 0; index < count; index++) {
         expect(intake.takeChunk(sender(`${index}`), Buffer.alloc(length, 'x'))).to.equal(true);
       }
@@ -80,7 +80,7 @@ describe('intake', () => {
 
   it('keeps the order of a connection between short and long chunks, and its last one', async () => {
     await using served = await serveResp();
-    const long = 'v'.repeat(serverLimits.intakeChunkBytesMax);
+    const long = 'v'.repeat(inputLimits.intakeChunkBytesMax);
     const clients = await Promise.all(
       Array.from({ length: 20 }, () => RawClient.connect(served.port)),
     );

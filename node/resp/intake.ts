@@ -7,9 +7,9 @@
  */
 import type { Engine } from '../engine/types.ts';
 import type { Clock } from '../runtime/clock.ts';
-import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import { Turn } from '../runtime/turn.ts';
+import { inputLimits } from './limits.ts';
 import type { Outbox } from './outbox.ts';
 
 /** The part of a connection that the intake uses. */
@@ -30,7 +30,7 @@ export interface IntakeContext {
   readonly turn?: Turn;
 }
 
-const { intakeBytes, intakeChunkBytesMax, intakeChunksMax } = serverLimits;
+const { intakeBytes, intakeChunkBytesMax, intakeChunksMax } = inputLimits;
 
 export class Intake {
   readonly #context: IntakeContext;

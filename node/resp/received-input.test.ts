@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Engine } from '../engine/types.ts';
-import { serverLimits } from '../runtime/limits.ts';
 import { HeldInput } from './held-input.ts';
 import type { InputAllowance } from './input-allowance.ts';
+import { inputLimits } from './limits.ts';
 import { ReceivedInput } from './received-input.ts';
 
 const memory = new SharedArrayBuffer(2 ** 20);
@@ -50,7 +50,7 @@ describe('received input', () => {
 
   it('is copied if it is outside of the arena, or if the stored bytes are too long', () => {
     expect(join('PI', 'NG\r\n', false)).to.deep.equal(['PING\r\n', true]);
-    const long = 'x'.repeat(serverLimits.heldBeforeBytes + 1);
+    const long = 'x'.repeat(inputLimits.heldBeforeBytes + 1);
     expect(join(long, 'y')).to.deep.equal([`${long}y`, true]);
   });
 });

@@ -3,12 +3,12 @@
  * engine needs for a value of some hundred bytes, because copies into shared memory are slow.
  */
 import type { Engine } from '../engine/types.ts';
-import { serverLimits } from '../runtime/limits.ts';
 import { limits } from '../sockets/limits.ts';
 import { ReadBuffer } from '../sockets/read-buffer.ts';
 import type { HeldInput } from './held-input.ts';
+import { inputLimits } from './limits.ts';
 
-const { heldBeforeBytes } = serverLimits;
+const { heldBeforeBytes } = inputLimits;
 
 export class ReceivedInput {
   /** All sockets of the thread read here. Undefined if the arena has no room for it. */

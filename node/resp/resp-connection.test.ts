@@ -4,6 +4,7 @@ import { describe, it } from 'mocha';
 import { serverLimits } from '../runtime/limits.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { type Served, type ServeOptions, serveResp } from '../server/testing/serve-resp.ts';
+import { inputLimits } from './limits.ts';
 
 async function withServer(
   test: (served: Served) => Promise<void>,
@@ -325,7 +326,7 @@ describe('RESP connection', () => {
         await using client = await RawClient.connect(port);
         // A little more than what a command may take before it gets room for all of it: so the last
         // bytes find none.
-        const value = 'x'.repeat(serverLimits.heldFirstBytes + 10_000);
+        const value = 'x'.repeat(inputLimits.heldFirstBytes + 10_000);
         // The end of a command and the beginning of the next one come in the same bytes.
         const commands = Array.from({ length: 60 }, (_, key) => encode(['SET', `k${key}`, value]));
         client.send(Buffer.concat(commands));

@@ -13,7 +13,6 @@
 
 import type { Socket } from 'node:net';
 import type { Outcome } from '../replication/batches.ts';
-import { serverLimits } from '../runtime/limits.ts';
 import type { ByteSocket, SocketListener } from '../sockets/byte-socket.ts';
 import { openSocket } from '../sockets/open-socket.ts';
 import { type ProbedHandle, probeForBreak } from '../sockets/private-handle.ts';
@@ -29,6 +28,7 @@ import { HeldInput } from './held-input.ts';
 import type { HeldReplies } from './held-replies.ts';
 import { noRoomForInput, type Place } from './input-allowance.ts';
 import type { ChunkSender } from './intake.ts';
+import { inputLimits } from './limits.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { RoomlessInput } from './roomless-input.ts';
 import type { IncompleteCommand, Sender } from './slow-senders.ts';
@@ -186,7 +186,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (!this.runs || this.#deferred.length > 0) {
       this.#holdBehind(chunk);
     } else if (total < this.#runner.needed || total > engine.input.length) {
-      const missing = cuts < serverLimits.chunkCutsMax ? this.#runner.needed - held.length : 0;
+      const missing = cuts < inputLimits.chunkCutsMax ? this.#runner.needed - held.length : 0;
       // A long command reserves room for itself only. The bytes after it wait until it has run.
       if (missing > 0 && missing < chunk.length && held.reserve(missing, this.#runner.needed)) {
         this.#hold(chunk.subarray(0, missing));

@@ -7,6 +7,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
 import { CommandRunner } from './command-runner.ts';
+import { inputLimits } from './limits.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -48,7 +49,7 @@ describe('clients that keep a node waiting', () => {
       await using client = await RawClient.connect(served.port);
       while (served.statistics.sum('overloads') === 0) await client.expect(['PING'], '+PONG\r\n');
       // Before this, the server can't know that the others have stopped, and may answer BUSY.
-      await wait(serverLimits.senderSilenceMs + 100);
+      await wait(inputLimits.senderSilenceMs + 100);
       for (let shard = 0; shard < 4; shard++) served.engine.publish(shard, { role: 'starting' });
       const reply = client.expect(['SET', 'b', 'y'.repeat(commandBytes)], '+OK\r\n');
       await wait(20);

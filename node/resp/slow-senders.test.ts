@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { serverLimits } from '../runtime/limits.ts';
+import { inputLimits } from './limits.ts';
 import { type IncompleteCommand, type Sender, SlowSenders } from './slow-senders.ts';
 
 class FakeSender implements Sender {
@@ -40,7 +41,7 @@ describe('slow senders', () => {
     nowMs += 1;
     slow.check();
     expect(senders.map(({ isCutOff }) => isCutOff)).to.not.include(true);
-    nowMs += serverLimits.senderSearchMs;
+    nowMs += inputLimits.senderSearchMs;
     const order: number[] = [];
     while (slow.cutOffSlowest('heap')) {
       order.push(senders.findIndex(({ isCutOff }, index) => isCutOff && !order.includes(index)));

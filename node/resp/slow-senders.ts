@@ -4,8 +4,8 @@
  * those other commands wait here.
  */
 import type { Clock } from '../runtime/clock.ts';
-import { serverLimits } from '../runtime/limits.ts';
 import type { Place } from './input-allowance.ts';
+import { inputLimits } from './limits.ts';
 
 /** A command of which some bytes have arrived. Times are monotonic milliseconds. */
 export interface IncompleteCommand {
@@ -54,7 +54,7 @@ export class SlowSenders {
         slowest = sender;
       }
     }
-    if (slowest === undefined) this.#searchAgainMs = nowMs + serverLimits.senderSearchMs;
+    if (slowest === undefined) this.#searchAgainMs = nowMs + inputLimits.senderSearchMs;
     else slowest.cutOffSender();
     return slowest !== undefined;
   }
@@ -78,7 +78,7 @@ export class SlowSenders {
     const wasLate = this.#wasLate(nowMs);
     this.#checkedMs = nowMs;
     // Timers run before the thread reads again.
-    if (wasLate) this.#searchAgainMs = nowMs + serverLimits.senderSearchMs;
+    if (wasLate) this.#searchAgainMs = nowMs + inputLimits.senderSearchMs;
     for (const sender of wasLate ? [] : this.#all()) {
       const command = sender.incomplete;
       if (command !== undefined && isLate(command, nowMs)) sender.cutOffSender();
@@ -91,7 +91,7 @@ export class SlowSenders {
    * they only look slow.
    */
   #wasLate(nowMs: number): boolean {
-    return nowMs - this.#checkedMs > serverLimits.senderSilenceMs / 2;
+    return nowMs - this.#checkedMs > inputLimits.senderSilenceMs / 2;
   }
 
   #retryRoomless(): void {
@@ -107,7 +107,7 @@ export class SlowSenders {
  * fast enough.
  */
 function slowRate({ bytes, begunMs, lastBytesMs }: IncompleteCommand, nowMs: number): number {
-  const { senderBytesPerMsMin, senderPatienceMs, senderSilenceMs } = serverLimits;
+  const { senderBytesPerMsMin, senderPatienceMs, senderSilenceMs } = inputLimits;
   const elapsedMs = Math.max(1, nowMs - begunMs);
   const rate = bytes / elapsedMs;
   const isSilent = nowMs - lastBytesMs >= senderSilenceMs;
@@ -117,7 +117,7 @@ function slowRate({ bytes, begunMs, lastBytesMs }: IncompleteCommand, nowMs: num
 
 /** Whether the command takes longer than any working client needs. */
 function isLate({ bytes, begunMs, lastBytesMs }: IncompleteCommand, nowMs: number): boolean {
-  const { begunBytesPerMsMin, begunPatienceMs, begunSilenceMs } = serverLimits;
+  const { begunBytesPerMsMin, begunPatienceMs, begunSilenceMs } = inputLimits;
   return (
     nowMs - lastBytesMs > begunSilenceMs ||
     nowMs - begunMs > begunPatienceMs + bytes / begunBytesPerMsMin

@@ -5,6 +5,7 @@
 
 import { serverLimits } from '../runtime/limits.ts';
 import { noRoomForInput } from './input-allowance.ts';
+import { inputLimits } from './limits.ts';
 import type { RespConnection } from './resp-connection.ts';
 import type { ConnectionContext } from './resp-context.ts';
 
@@ -23,7 +24,7 @@ export function cutOffWaitingInput(
     let bytes = 0;
     for (const waiter of waiters.sort((a, b) => roomOf(a) - roomOf(b))) {
       bytes += roomOf(waiter);
-      if (bytes <= bytesMax * serverLimits.waitingInputShare) continue;
+      if (bytes <= bytesMax * inputLimits.waitingInputShare) continue;
       statistics.add('overloads', 1);
       if (waiter.closingSinceMs === 0) {
         waiter.fail(noRoomForInput);

@@ -1,6 +1,7 @@
 /**
  * The bounds of serving clients. Each has its unit in its name and its reason in its comment.
- * Assertions at the end check relations. `resp/any/limits.ts` has the bounds of forwarding.
+ * Assertions at the end check relations. `resp/limits.ts` has the bounds of stored input, and
+ * `resp/any/limits.ts` those of forwarding.
  */
 
 const kibibyte = 1024;
@@ -30,25 +31,6 @@ export const serverLimits = {
    * is that of Redis.
    */
   keepAliveSeconds: 300,
-  /**
-   * An incomplete command up to this length is stored on the heap, a longer one in a buffer of the
-   * arena.
-   */
-  heldLocalBytesMax: 16 * kibibyte,
-  /** A long command gets room for its announced length only after this many bytes have arrived. */
-  heldFirstBytes: mebibyte,
-  /**
-   * How often one chunk is divided to find the end of a long command. Fewer: options behind a long value make its
-   * buffer grow further. More: a command with many arguments is read more often.
-   */
-  chunkCutsMax: 16,
-  /** The kept beginning of a skipped command: enough for the first two lines and any command name. */
-  skippedHeadBytes: 64,
-  /**
-   * How often the buffer of a long command grows only as far as it must. After that it doubles, if there is room. Fewer:
-   * options behind a long value double it. More: a command with many arguments is copied more often.
-   */
-  heldExactGrowthsMax: 8,
   /** How long a command waits for room before it is refused. Longer: clients time out first. */
   roomPatienceMs: 10_000,
   /** A command that had allocated this much before it parked is too expensive to run at each change of its shard. */
@@ -58,41 +40,10 @@ export const serverLimits = {
    * Shorter: a command that never fits keeps its thread busy.
    */
   costlyRetryMs: 1000,
-  /**
-   * If room is short, a client is disconnected after it has sent nothing of its command for this
-   * time. Shorter: busy machines look silent.
-   */
-  senderSilenceMs: 1_000,
-  /** The same for a client that doesn't read a reply in the arena. Longer: removals of others get -OOM for longer. */
+  /** If room is short, a client can leave a reply in the arena unread for this time. Longer: removals of others get -OOM for longer. */
   readerSilenceMs: 1_000,
   /** From this part of the budget on, room in the arena is short. At 17/16, removals can't copy their pages. */
   shortArenaShare: 1 + 3 / 64,
-  /**
-   * If room is short, a client is also disconnected if its command has taken this time and arrives
-   * slower than the rate below.
-   */
-  senderPatienceMs: 5_000,
-  senderBytesPerMsMin: 64,
-  /**
-   * If no client is slow, the next search waits this long, because a search visits all connections.
-   */
-  senderSearchMs: 50,
-  /**
-   * An incomplete command that receives no bytes for this time has lost its client. Redis waits
-   * forever.
-   */
-  begunSilenceMs: 30_000,
-  /**
-   * The maximal duration of an incomplete command, plus the time that a very slow network needs at
-   * the rate below.
-   */
-  begunPatienceMs: 60_000,
-  begunBytesPerMsMin: 16,
-  /**
-   * Buffer that a connection keeps for incomplete commands, so that a stream of small ones
-   * allocates nothing.
-   */
-  heldKeptBytesMax: 512,
   /**
    * The longest command has one value of maximal length, and this much for keys, framing or a
    * batch.
@@ -104,27 +55,9 @@ export const serverLimits = {
    */
   inputShare: 1 / 64,
   inputBytesMax: 64 * mebibyte,
-  /**
-   * The part of this room that only complete commands can use, while they wait for their shard.
-   * Smaller: more of them lose their connections.
-   */
-  wholeInputShare: 1 / 4,
-  /** Beyond this part, input waits in the arena while commands are forwarded. Larger: they leave no room for incomplete ones. */
-  forwardingInputShare: 1 / 4,
   /** INFO shows the memory during commands of this length for so long. Shorter: a poll each second misses it. */
   recentPeakCommandBytes: mebibyte,
   recentPeakMs: 1_000,
-  /** The part of that heap for open transactions. Larger: the input that ends them has no room. */
-  queuedHeapShare: 1 / 2,
-  /** Transactions above `queuedShortBytes` get only this part, so that short ones still have room. */
-  queuedLongHeapShare: 3 / 8,
-  queuedShortBytes: 64 * kibibyte,
-  /** The JavaScript objects of a queued command. Smaller: short commands exceed the memory limit. */
-  queuedObjectBytes: 256,
-  /** Share of the data budget for commands beyond that heap. Small, because EXEC copies them. */
-  queuedArenaShare: 1 / 16,
-  /** These commands share blocks of at least this length. Larger: fewer transactions fit. */
-  queuedBlockBytes: 256 * kibibyte,
   /** Replies that clients have not taken. Smaller: slow readers are cut off earlier. */
   outputShare: 1 / 32,
   outputBytesMax: 64 * mebibyte,
@@ -198,28 +131,6 @@ export const serverLimits = {
   tlsConnectionShare: 1 / 8,
   /** Memory of an idle gRPC connection, which is an HTTP/2 session in Node.js. Measured: 17 KB. */
   grpcConnectionBytes: 24 * kibibyte,
-  /**
-   * Share of the data budget for long incomplete commands of all threads. Small, because data comes
-   * first. One more command of each thread can grow beyond it, so that one always ends.
-   */
-  heldArenaShare: 1 / 8,
-  /**
-   * Chunks up to this length wait for the end of the turn, so that their cache misses overlap.
-   * Longer chunks contain enough commands to overlap the misses among themselves.
-   */
-  intakeChunkBytesMax: 512,
-  /**
-   * Chunks that the intake collects in a turn. 50 connections send about 30. If there are more,
-   * they run in several steps.
-   */
-  intakeChunksMax: 256,
-  /**
-   * Room for the stored bytes of a connection before the next chunk. Longer ones are copied together with the chunk.
-   * Larger: each thread takes more from the data budget.
-   */
-  heldBeforeBytes: 64 * kibibyte,
-  /** Buffer for those chunks. Larger: each thread takes more from the data budget. */
-  intakeBytes: 64 * kibibyte,
   /** Up to this length, a loop copies bytes faster than a call of `set`. */
   loopCopyBytesMax: 64,
   /**
@@ -328,15 +239,8 @@ export const serverLimits = {
    * Connections of one thread that wait for shards. Further commands get the error BUSY at once.
    */
   parkedMax: 4096,
-  /**
-   * Input that a client can send behind a command that waits for elements, before the node stops to read from it. Smaller:
-   * more closed connections are noticed late.
-   */
-  waitingInputBytesMax: 4 * kibibyte,
   /** The copy of a waiting command up to this length is a part of `connectionBytes`, so it always has room. */
   waitingShortBytes: 512,
-  /** The part of the room for incomplete commands that waiting clients keep if others find none. Smaller: more lose their connections. */
-  waitingInputShare: 2 / 3,
   /**
    * How often a thread checks the time-outs of clients that wait for elements. An arrival wakes the thread earlier. A check
    * takes about 1 µs.
@@ -471,20 +375,13 @@ export const durationBuckets: readonly number[] = [
   0.5, 1, 2.5,
 ];
 
-function assertRelation(holds: boolean, what: string): void {
+/** Throws when the module is loaded, if two bounds contradict each other. */
+export function assertRelation(holds: boolean, what: string): void {
   if (!holds) throw new Error(`server limits: ${what}`);
 }
 assertRelation(
-  serverLimits.heldKeptBytesMax <= serverLimits.heldLocalBytesMax,
-  'a connection keeps at most as many bytes as it may store',
-);
-assertRelation(
   serverLimits.tickMs * 4 <= Math.min(serverLimits.lingerMs, serverLimits.slowConsumerMs),
   'the tick is much shorter than the times that it measures',
-);
-assertRelation(
-  serverLimits.intakeChunkBytesMax <= serverLimits.intakeBytes,
-  'the intake has room for the longest chunk that it accepts',
 );
 assertRelation(
   serverLimits.longValuePieceBytes <= serverLimits.outboxBytes,

@@ -4,16 +4,16 @@
  */
 
 import { messages } from '../../engine/reply-texts.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import { copyChunks } from '../../sockets/compact-chunks.ts';
 import type { InputAllowance } from '../input-allowance.ts';
+import { inputLimits } from '../limits.ts';
 
 const nothing = new Uint8Array(0);
 const noRoom =
   '-BUSY the memory for open transactions is full: try again later, or send a pipeline without MULTI\r\n';
 
 /** Includes the command's objects on the heap. A block leaves these bytes empty, only to count them. */
-const bytesOf = ({ length }: Uint8Array): number => length + serverLimits.queuedObjectBytes;
+const bytesOf = ({ length }: Uint8Array): number => length + inputLimits.queuedObjectBytes;
 
 export class TransactionMemory {
   readonly #allowance: InputAllowance;
@@ -35,7 +35,7 @@ export class TransactionMemory {
     if (typeof room === 'string') {
       // The reserve comes last. Otherwise the first commands of long transactions would fill it.
       const isShort =
-        this.#blocks.length === 0 && this.#heapBytes + bytes <= serverLimits.queuedShortBytes;
+        this.#blocks.length === 0 && this.#heapBytes + bytes <= inputLimits.queuedShortBytes;
       const hasRoom = isShort && this.#allowance.takeQueued('heap', bytes, true);
       return hasRoom ? this.#copyToHeap(command) : room;
     }
@@ -52,7 +52,7 @@ export class TransactionMemory {
   #addBlock(commandBytes: number): Uint8Array | string {
     const { engine } = this.#allowance;
     // The next commands often have the same length.
-    const bytes = Math.ceil(serverLimits.queuedBlockBytes / commandBytes) * commandBytes;
+    const bytes = Math.ceil(inputLimits.queuedBlockBytes / commandBytes) * commandBytes;
     if (!this.#allowance.takeQueued('arena', bytes)) return noRoom;
     const address = engine.allocateBuffer(bytes);
     if (address === 0) {

@@ -4,8 +4,8 @@
  */
 import { engineLimits } from '../../engine/limits.ts';
 import { messages } from '../../engine/reply-texts.ts';
-import { serverLimits } from '../../runtime/limits.ts';
 import type { InputAllowance } from '../input-allowance.ts';
+import { inputLimits } from '../limits.ts';
 import { encodeCommand } from './encode-command.ts';
 import { replyEnd } from './reply-end.ts';
 import type { ClientRequest, RequestRouter } from './request-router.ts';
@@ -40,7 +40,7 @@ export class WatchedKeys {
     const isLong =
       this.#words.length + 2 * keys.length > engineLimits.commandArgumentsMax ||
       this.#bytes + bytes > engineLimits.watchedBytesMax;
-    const isShort = this.#bytes + bytes <= serverLimits.queuedShortBytes;
+    const isShort = this.#bytes + bytes <= inputLimits.queuedShortBytes;
     if (isLong || !this.#allowance.takeQueued('heap', bytes, isShort)) return false;
     this.#bytes += bytes;
     return true;

@@ -1,8 +1,8 @@
 import { mock } from 'node:test';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { serverLimits } from '../../runtime/limits.ts';
 import { runCommand, withClient } from '../../server/testing/expect-replies.ts';
+import { inputLimits } from '../limits.ts';
 
 function fieldsOf(text: string): Map<string, string> {
   const lines = text.split('\r\n').filter((line) => line.includes(':'));
@@ -84,7 +84,7 @@ describe('INFO', () => {
       };
       await runCommand(client, 'LPOS', 'absent', 'v'.repeat(4_000_000));
       // The first buffer of the command exists until its bytes are in the final one.
-      expect(await readExcess()).to.be.within(4_000_000, 4_100_000 + serverLimits.heldFirstBytes);
+      expect(await readExcess()).to.be.within(4_000_000, 4_100_000 + inputLimits.heldFirstBytes);
       mock.timers.tick(1_001);
       expect(await readExcess()).to.equal(0);
     });

@@ -6,6 +6,7 @@ import { serverLimits } from '../../runtime/limits.ts';
 import { readReply, runCommand, withClient } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
+import { inputLimits } from '../limits.ts';
 
 const many = Array.from({ length: serverLimits.patternsMax }, (_, index) => `{a}\r\n$${index}`);
 const long = many.slice(0, 1500).map((name) => name.padEnd(1000, 'x'));
@@ -47,7 +48,7 @@ describe('all subscriptions of a client in one command', () => {
         expect(await client.line()).to.match(protocol === '2' ? /^-ERR Can't execute/ : /^_$/);
         await expectConfirmed(client, `${prefix}unsubscribe`, names);
         expect(await readReply(client)).to.equal(null);
-        expect(node?.statistics.sum('heldLocalBytes')).to.be.at.most(serverLimits.heldKeptBytesMax);
+        expect(node?.statistics.sum('heldLocalBytes')).to.be.at.most(inputLimits.heldKeptBytesMax);
       });
     }
 

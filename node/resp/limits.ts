@@ -1,0 +1,117 @@
+/**
+ * The bounds of the input that RESP connections store. Each has its unit in its name and its reason
+ * in its comment. `runtime/limits.ts` has the other bounds of serving clients.
+ */
+import { assertRelation } from '../runtime/limits.ts';
+
+const kibibyte = 1024;
+const mebibyte = 1024 * kibibyte;
+
+export const inputLimits = {
+  /**
+   * An incomplete command up to this length is stored on the heap, a longer one in a buffer of the
+   * arena.
+   */
+  heldLocalBytesMax: 16 * kibibyte,
+  /** A long command gets room for its announced length only after this many bytes have arrived. */
+  heldFirstBytes: mebibyte,
+  /**
+   * How often one chunk is divided to find the end of a long command. Fewer: options behind a long value make its
+   * buffer grow further. More: a command with many arguments is read more often.
+   */
+  chunkCutsMax: 16,
+  /** The kept beginning of a skipped command: enough for the first two lines and any command name. */
+  skippedHeadBytes: 64,
+  /**
+   * How often the buffer of a long command grows only as far as it must. After that it doubles, if there is room. Fewer:
+   * options behind a long value double it. More: a command with many arguments is copied more often.
+   */
+  heldExactGrowthsMax: 8,
+  /**
+   * If room is short, a client is disconnected after it has sent nothing of its command for this
+   * time. Shorter: busy machines look silent.
+   */
+  senderSilenceMs: 1_000,
+  /**
+   * If room is short, a client is also disconnected if its command has taken this time and arrives
+   * slower than the rate below.
+   */
+  senderPatienceMs: 5_000,
+  senderBytesPerMsMin: 64,
+  /**
+   * If no client is slow, the next search waits this long, because a search visits all connections.
+   */
+  senderSearchMs: 50,
+  /**
+   * An incomplete command that receives no bytes for this time has lost its client. Redis waits
+   * forever.
+   */
+  begunSilenceMs: 30_000,
+  /**
+   * The maximal duration of an incomplete command, plus the time that a very slow network needs at
+   * the rate below.
+   */
+  begunPatienceMs: 60_000,
+  begunBytesPerMsMin: 16,
+  /**
+   * Buffer that a connection keeps for incomplete commands, so that a stream of small ones
+   * allocates nothing.
+   */
+  heldKeptBytesMax: 512,
+  /**
+   * The part of the room for input that only complete commands can use, while they wait for their shard.
+   * Smaller: more of them lose their connections.
+   */
+  wholeInputShare: 1 / 4,
+  /** Beyond this part, input waits in the arena while commands are forwarded. Larger: they leave no room for incomplete ones. */
+  forwardingInputShare: 1 / 4,
+  /** Open transactions get this part of the heap for input. Larger: the input that ends them has no room. */
+  queuedHeapShare: 1 / 2,
+  /** Transactions above `queuedShortBytes` get only this part, so that short ones still have room. */
+  queuedLongHeapShare: 3 / 8,
+  queuedShortBytes: 64 * kibibyte,
+  /** The JavaScript objects of a queued command. Smaller: short commands exceed the memory limit. */
+  queuedObjectBytes: 256,
+  /** Share of the data budget for commands beyond that heap. Small, because EXEC copies them. */
+  queuedArenaShare: 1 / 16,
+  /** These commands share blocks of at least this length. Larger: fewer transactions fit. */
+  queuedBlockBytes: 256 * kibibyte,
+  /**
+   * Share of the data budget for long incomplete commands of all threads. Small, because data comes
+   * first. One more command of each thread can grow beyond it, so that one always ends.
+   */
+  heldArenaShare: 1 / 8,
+  /**
+   * Chunks up to this length wait for the end of the turn, so that their cache misses overlap.
+   * Longer chunks contain enough commands to overlap the misses among themselves.
+   */
+  intakeChunkBytesMax: 512,
+  /**
+   * Chunks that the intake collects in a turn. 50 connections send about 30. If there are more,
+   * they run in several steps.
+   */
+  intakeChunksMax: 256,
+  /**
+   * Room for the stored bytes of a connection before the next chunk. Longer ones are copied together with the chunk.
+   * Larger: each thread takes more from the data budget.
+   */
+  heldBeforeBytes: 64 * kibibyte,
+  /** Buffer of the intake. Larger: each thread takes more from the data budget. */
+  intakeBytes: 64 * kibibyte,
+  /**
+   * Input that a client can send behind a command that waits for elements, before the node stops to read from it. Smaller:
+   * more closed connections are noticed late.
+   */
+  waitingInputBytesMax: 4 * kibibyte,
+  /** The part of the room for incomplete commands that waiting clients keep if others find none. Smaller: more lose their connections. */
+  waitingInputShare: 2 / 3,
+} as const;
+
+assertRelation(
+  inputLimits.heldKeptBytesMax <= inputLimits.heldLocalBytesMax,
+  'a connection keeps at most as many bytes as it may store',
+);
+assertRelation(
+  inputLimits.intakeChunkBytesMax <= inputLimits.intakeBytes,
+  'the intake has room for the longest chunk that it accepts',
+);
