@@ -23,6 +23,7 @@ import type { Client } from './client-state.ts';
 import { CommandGuard } from './command-guard.ts';
 import { CommandRunner, type RunnerOwner } from './command-runner.ts';
 import { ConnectionOutput } from './connection-output.ts';
+import { ConnectionSettings } from './connection-settings.ts';
 import { DeferredInput } from './deferred-input.ts';
 import { HeldInput } from './held-input.ts';
 import type { HeldReplies } from './held-replies.ts';
@@ -46,12 +47,13 @@ export interface Accepted {
 
 export class RespConnection implements ChunkSender, SocketListener, RunnerOwner, Sender {
   readonly client: Client;
+  readonly settings: ConnectionSettings;
   taken = false;
 
   readonly #context: ConnectionContext;
   readonly #socket: ByteSocket;
   readonly #tcp: ProbedHandle;
-  /** The engine's state of this connection. `closed` frees it, and a command such as RESET can end later. */
+  /** The engine's state of this connection. `closed` frees it. */
   readonly #handle: number;
   readonly #held: HeldInput;
   readonly #deferred: DeferredInput;
@@ -87,6 +89,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#output = output;
     const runner = { context, handle, client, output, owner: this };
     this.#runner = router === undefined ? new CommandRunner(runner) : new AnyRunner(runner, router);
+    this.settings = new ConnectionSettings(runner);
     this.#guard = new CommandGuard(runner, this.#runner);
     const parts = { socket: this.#socket, held: this.#held, runner: this.#runner };
     this.#roomless = new RoomlessInput({ context, owner: this, ...parts });
@@ -343,21 +346,6 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   get subscriber(): ConnectionOutput {
     return this.#output;
-  }
-
-  setProtocol(version: 2 | 3): void {
-    this.client.protocol = version;
-    if (!this.#closed) this.#context.engine.setProtocol(this.#handle, version);
-  }
-
-  setReadOnly(readOnly: boolean): void {
-    this.client.readOnly = readOnly;
-    if (!this.#closed) this.#context.engine.setReadOnly(this.#handle, readOnly);
-  }
-
-  setDatabase(database: number): void {
-    this.client.database = database;
-    if (!this.#closed) this.#context.engine.setDatabase(this.#handle, database);
   }
 
   retryParked(): void {

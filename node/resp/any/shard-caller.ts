@@ -1,7 +1,7 @@
 /** The caller of a command that this node executes for one shard, in the place of its client. */
 import { User } from '../../access/user.ts';
 import { Client } from '../client-state.ts';
-import type { Caller } from '../commands/command.ts';
+import type { Caller, CallerSettings } from '../commands/command.ts';
 
 export interface ShardCallerOptions {
   readonly protocol: 2 | 3;
@@ -14,12 +14,19 @@ export interface ShardCallerOptions {
 
 /** The node of the client has checked its rights. */
 const user = new User('');
+/** The client's own connection has its state. */
+const settings: CallerSettings = {
+  setProtocol: () => {},
+  setReadOnly: () => {},
+  setDatabase: () => {},
+};
 
 export class ShardCaller implements Caller {
   readonly client: Client;
   readonly heldBytes = 0;
   readonly unsentBytes = 0;
   readonly subscriber = undefined;
+  readonly settings = settings;
   readonly onlyShard: number;
   readonly #isGone: () => boolean;
 
@@ -40,9 +47,4 @@ export class ShardCaller implements Caller {
   get isClosed(): boolean {
     return this.#isGone();
   }
-
-  /** The client's own connection has its state. */
-  setProtocol(): void {}
-  setReadOnly(): void {}
-  setDatabase(): void {}
 }

@@ -22,7 +22,7 @@ export function logIn(
   if (typeof result !== 'string') {
     client.user = result;
     client.endLoginWait?.();
-    if (result.database !== undefined) connection.setDatabase(result.database);
+    if (result.database !== undefined) connection.settings.setDatabase(result.database);
     return undefined;
   }
   return result === 'too-many' ? tooMany : wrongPassword;

@@ -22,6 +22,10 @@ export interface Caller {
   readonly onlyShard?: number;
   /** Undefined: the caller can't get messages. */
   readonly subscriber: Subscriber | undefined;
+  readonly settings: CallerSettings;
+}
+
+export interface CallerSettings {
   setProtocol(version: 2 | 3): void;
   setReadOnly(readOnly: boolean): void;
   setDatabase(database: number): void;

@@ -46,7 +46,7 @@ export const hello: ServerCommand = {
     }
     const problem = login === undefined ? undefined : logIn(call, ...login);
     if (problem !== undefined) return reply.error(problem);
-    connection.setProtocol(protocol);
+    connection.settings.setProtocol(protocol);
     if (name !== undefined) {
       connection.client.name = name;
     }

@@ -11,9 +11,9 @@ export const reset: ServerCommand = {
     const finish = (): void => {
       client.reset();
       client.user = services.users.guest;
-      connection.setReadOnly(false);
-      connection.setDatabase(0);
-      connection.setProtocol(2);
+      connection.settings.setReadOnly(false);
+      connection.settings.setDatabase(0);
+      connection.settings.setProtocol(2);
       reply.simple('RESET');
     };
     if (subscriber !== undefined) services.tracking.stop(subscriber);
@@ -42,7 +42,7 @@ export const select: ServerCommand = {
     const database = parseInteger(given[1]);
     const problem = findDatabaseProblem(database);
     if (problem !== undefined) return reply.error(problem);
-    connection.setDatabase(Number(database));
+    connection.settings.setDatabase(Number(database));
     reply.ok();
   },
 };
@@ -51,7 +51,7 @@ export const readOnly: ServerCommand = {
   name: 'READONLY',
   arity: 1,
   run: ({ connection, services, reply }) => {
-    connection.setReadOnly(true);
+    connection.settings.setReadOnly(true);
     services.tracking.followCopies(connection.client);
     reply.ok();
   },
@@ -61,7 +61,7 @@ export const readWrite: ServerCommand = {
   name: 'READWRITE',
   arity: 1,
   run: ({ connection, reply }) => {
-    connection.setReadOnly(false);
+    connection.settings.setReadOnly(false);
     reply.ok();
   },
 };
