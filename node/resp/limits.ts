@@ -105,6 +105,14 @@ export const inputLimits = {
   waitingInputBytesMax: 4 * kibibyte,
   /** The part of the room for incomplete commands that waiting clients keep if others find none. Smaller: more lose their connections. */
   waitingInputShare: 2 / 3,
+  /** A connection reads ahead up to this length. One more read must fit into the engine's input window. */
+  readAheadBytesMax: 192 * kibibyte,
+  /** Only a chunk of this length begins that. Shorter: ordinary clients pay for the checks of memory. */
+  readAheadChunkBytesMin: 2 * kibibyte,
+  /** It ends when input has this part of its room in the arena. Larger: the last reads of many connections find none. */
+  readAheadInputShare: 1 / 16,
+  /** It also ends at this part of the data budget. Larger: its buffers make a node refuse writes or evict keys. */
+  readAheadBudgetShare: 3 / 4,
 } as const;
 
 assertRelation(

@@ -1,6 +1,6 @@
 /**
  * One RESP connection. It reads bytes, passes them to the runner in chunks, stores the input that
- * can't run yet, and closes. While no command may run, it stops reading, so its memory is bounded.
+ * can't run yet, and closes. While no command may run, it soon stops reading, so its memory is bounded.
  *
  * | part | file |
  * | --- | --- |
@@ -8,6 +8,7 @@
  * | a command that waits for its shard | `parked-command.ts` |
  * | replies, slow readers, writes that wait for their commit | `connection-output.ts` |
  * | bytes of incomplete and waiting commands | `held-input.ts`, `deferred-input.ts`, `roomless-input.ts` |
+ * | long pipelines | `read-ahead.ts` |
  * | clients that send a command too slowly | `slow-senders.ts` |
  */
 
@@ -30,6 +31,7 @@ import type { HeldReplies } from './held-replies.ts';
 import { noRoomForInput, type Place } from './input-allowance.ts';
 import type { ChunkSender } from './intake.ts';
 import { inputLimits } from './limits.ts';
+import { ReadAhead } from './read-ahead.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { RoomlessInput } from './roomless-input.ts';
 import type { IncompleteCommand, Sender } from './slow-senders.ts';
@@ -61,6 +63,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   readonly #runner: CommandRunner;
   readonly #guard: CommandGuard;
   readonly #roomless: RoomlessInput;
+  readonly #readAhead: ReadAhead;
   #advancing = false;
   /** When the incomplete command began to arrive, monotonic milliseconds; 0: there is none. */
   #begunMs = 0;
@@ -91,6 +94,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#runner = router === undefined ? new CommandRunner(runner) : new AnyRunner(runner, router);
     this.settings = new ConnectionSettings(runner);
     this.#guard = new CommandGuard(runner, this.#runner);
+    this.#readAhead = new ReadAhead(runner, this.#runner);
     const parts = { socket: this.#socket, held: this.#held, runner: this.#runner };
     this.#roomless = new RoomlessInput({ context, owner: this, ...parts });
   }
@@ -261,6 +265,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       commands += this.#guard.run(base + at, end - at, nowMs, monotonicMs, true);
       at += runner.consumed;
     }
+    this.#readAhead.recordRun(at, end, this.#advancing);
     // The next connection overwrites the input window, so the rest must be stored.
     if (this.#closingSinceMs !== 0) this.freeInput();
     else if (fromHeld) this.#held.drop(at);
@@ -281,8 +286,12 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
 
   /** Stores input that arrives while no command can run. */
   #holdBehind(chunk: Uint8Array): void {
-    if (!this.client.readsWhileWaiting(this.heldBytes + chunk.length)) this.#socket.pause();
-    if (this.#deferred.length === 0 && this.#held.reserve(chunk.length, this.#runner.needed)) {
+    const bytes = this.heldBytes + chunk.length;
+    const fits =
+      this.#deferred.length === 0 && this.#held.reserve(chunk.length, this.#runner.needed);
+    const readsAhead = fits && this.#readAhead.allowsRead(bytes);
+    if (!readsAhead && !this.client.readsWhileWaiting(bytes)) this.#socket.pause();
+    if (fits) {
       this.#hold(chunk);
     } else if (!this.#deferred.appendChunk(chunk)) {
       this.#context.statistics.add('overloads', 1);
