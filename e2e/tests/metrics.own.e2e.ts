@@ -112,6 +112,26 @@ describe('metrics', () => {
     expect(JSON.parse(data?.['r-db.json'] ?? '{}').panels).to.have.length.above(10);
   });
 
+  it('keep names in the chart that look like numbers', async () => {
+    const chart = join(testEnvironment().layout.checkout, 'charts', 'rdb');
+    const parts = ['dashboard', 'prometheusRule', 'podMonitor'];
+    const values = parts.flatMap((part) => ['--set', `metrics.${part}.enabled=true`]);
+    const names = 'watchNamespaces={4711},fullnameOverride=4711,priorityClassName=4711';
+    const text = await helm(
+      'template',
+      '4711',
+      chart,
+      '-n',
+      '4711',
+      '--set-string',
+      names,
+      ...values,
+    );
+    expect(text)
+      .to.include('namespace: "4711"')
+      .and.not.match(/ 4711$/m);
+  });
+
   it('cause alerts at the right time', async () => {
     const file = join(testEnvironment().layout.checkout, 'operator', 'alerts.promtool.yaml');
     await runCommand(['promtool', 'test', 'rules', file]);

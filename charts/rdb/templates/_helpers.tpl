@@ -14,8 +14,8 @@
 {{- end }}
 
 {{- define "rdb.selector" -}}
-app.kubernetes.io/name: {{ include "rdb.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/name: {{ include "rdb.name" . | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{/* The same labels in the format of RDB_OPERATOR_POD_LABELS. */}}

@@ -3,7 +3,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "rdb.fullname" . | trunc 53 | trimSuffix "-" }}-dashboard
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- with .Values.metrics.dashboard.labels }}
     {{- toYaml . | nindent 4 }}

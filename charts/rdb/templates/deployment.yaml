@@ -1,8 +1,8 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "rdb.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rdb.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rdb.labels" . | nindent 4 }}
 spec:
@@ -23,7 +23,7 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      serviceAccountName: {{ include "rdb.serviceAccountName" . }}
+      serviceAccountName: {{ include "rdb.serviceAccountName" . | quote }}
       enableServiceLinks: false
       # Without this, an operator that still starts would ignore SIGTERM.
       shareProcessNamespace: true
@@ -35,11 +35,11 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- range . }}
-        - name: {{ . }}
+        - name: {{ . | quote }}
         {{- end }}
       {{- end }}
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       containers:
         - name: operator
@@ -62,7 +62,7 @@ spec:
             - name: RDB_OPERATOR_WATCH_NAMESPACES
               value: {{ join "," .Values.watchNamespaces | quote }}
             - name: RDB_OPERATOR_LEADER_ELECTION_NAME
-              value: {{ include "rdb.fullname" . }}
+              value: {{ include "rdb.fullname" . | quote }}
             - name: RDB_OPERATOR_METRICS_PORT
               value: {{ .Values.metrics.port | quote }}
             - name: RDB_OPERATOR_LOG_LEVEL

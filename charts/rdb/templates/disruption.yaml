@@ -2,8 +2,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "rdb.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rdb.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rdb.labels" . | nindent 4 }}
 spec:

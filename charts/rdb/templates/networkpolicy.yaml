@@ -2,8 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "rdb.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rdb.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rdb.labels" . | nindent 4 }}
 spec:

@@ -3,8 +3,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ include "rdb.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rdb.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- with $monitor.labels }}
     {{- toYaml . | nindent 4 }}
@@ -24,7 +24,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "rdb.fullname" . }}-nodes
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- with $monitor.labels }}
     {{- toYaml . | nindent 4 }}

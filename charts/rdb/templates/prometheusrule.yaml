@@ -2,8 +2,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "rdb.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rdb.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- with .Values.metrics.prometheusRule.labels }}
     {{- toYaml . | nindent 4 }}

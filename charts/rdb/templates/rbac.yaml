@@ -8,7 +8,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}-clusters
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels:
     {{- include "rdb.labels" $context | nindent 4 }}
 rules:
@@ -18,7 +18,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}-clusters
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels:
     {{- include "rdb.labels" $context | nindent 4 }}
 roleRef:
@@ -27,8 +27,8 @@ roleRef:
   name: {{ $name }}-clusters
 subjects:
   - kind: ServiceAccount
-    name: {{ $account }}
-    namespace: {{ $context.Release.Namespace }}
+    name: {{ $account | quote }}
+    namespace: {{ $context.Release.Namespace | quote }}
 ---
 {{- end }}
 {{- else }}
@@ -53,8 +53,8 @@ roleRef:
   name: {{ .Release.Namespace }}-{{ $name }}-clusters
 subjects:
   - kind: ServiceAccount
-    name: {{ $account }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ $account | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 ---
 {{- end }}
 {{- if .Values.rbac.nodes }}
@@ -81,15 +81,15 @@ roleRef:
   name: {{ .Release.Namespace }}-{{ $name }}-nodes
 subjects:
   - kind: ServiceAccount
-    name: {{ $account }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ $account | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 ---
 {{- end }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}-election
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rdb.labels" . | nindent 4 }}
 rules:
@@ -106,7 +106,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}-election
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rdb.labels" . | nindent 4 }}
 roleRef:
@@ -115,6 +115,6 @@ roleRef:
   name: {{ $name }}-election
 subjects:
   - kind: ServiceAccount
-    name: {{ $account }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ $account | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 {{- end }}

@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "rdb.serviceAccountName" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rdb.serviceAccountName" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rdb.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
