@@ -39,7 +39,8 @@ const refusals: Partial<Record<CallResult, string>> = {
   [CallResult.Unknown]: 'ERR Unknown Redis command called from script',
   [CallResult.WrongArity]: 'ERR Wrong number of args calling Redis command from script',
   [CallResult.Forbidden]: 'ERR This Redis command is not allowed from script',
-  [CallResult.OtherSlot]: 'ERR Script attempted to access keys that do not hash to the same slot',
+  [CallResult.OtherSlot]:
+    'ERR Script attempted to access keys that do not hash to the same slot: give them a common {tag}, or use a whole database, such as redis://host/1',
 };
 
 /** The engine executes these commands if one slot has all keys that match. */
