@@ -445,6 +445,8 @@ export class RespServer {
     const { forwardingRoom, roomReserve } = this.#context;
     forwardingRoom.scheduleWaiters();
     if (this.#router !== undefined) roomReserve.reviewWaiters(forwardingRoom, this.#router);
+    this.#services.reads.endAbandoned();
+    this.#router?.reads.endAbandoned();
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();

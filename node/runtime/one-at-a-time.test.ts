@@ -8,7 +8,7 @@ const isGone = (): boolean => true;
 
 describe('tasks behind one that takes long', () => {
   it('keep their order, and only a few abandoned ones remain', async () => {
-    const queue = new OneAtATime();
+    const queue = new OneAtATime({ isOver: false, nextTurn });
     const first = Promise.withResolvers<void>();
     const failure = queue.run(() => first.promise, stays).catch(String);
     const steps: string[] = [];

@@ -134,7 +134,7 @@ class DataThread {
       topology: this.#topology,
       statistics,
       rates: new Rates({ engine, statistics, clock }),
-      reads: new SlicedReads(),
+      reads: new SlicedReads(time),
       slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
       scripts: new ScriptRunner({
         engine,

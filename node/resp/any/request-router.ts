@@ -112,7 +112,7 @@ export class RequestRouter implements Forwarding {
   readonly services: Services;
   readonly receiverCounts = new ReceiverCounts(this);
   /** Commands that collect long replies of all shards. */
-  readonly reads = new SlicedReads();
+  readonly reads: SlicedReads;
   /** Shards that have not answered `askAvailableShards` the last time, by the command. */
   readonly unavailableShards = { info: new Set<number>(), script: new Set<number>() };
   readonly #options: RouterOptions;
@@ -134,6 +134,7 @@ export class RequestRouter implements Forwarding {
     this.#options = options;
     const { services, random } = options;
     this.services = services;
+    this.reads = new SlicedReads(services.time);
     this.#incoming = new IncomingRequests(options);
     this.#kept = new KeptReplies(services.engine);
     this.#room = new ReplyRoom(options.replyBytesMax);

@@ -78,6 +78,8 @@ async function listShard(
   let count = 0;
   let cursor = 0n;
   for (;;) {
+    if (time.isOver) await time.nextTurn();
+    if (isGone()) return count;
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
     if (part.status === 'not-leader') return options.database === 0 ? count : undefined;
     if (part.status === 'park') {
@@ -91,7 +93,6 @@ async function listShard(
     }
     cursor = part.cursor;
     const isFull = found.bytes().length > serverLimits.keysReplyBytesMax;
-    if (cursor === 0n || isFull || isGone()) return count;
-    if (time.isOver) await time.nextTurn();
+    if (cursor === 0n || isFull) return count;
   }
 }

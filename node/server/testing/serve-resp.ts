@@ -119,7 +119,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       topology,
       statistics,
       rates: new Rates({ engine: own, statistics, clock }),
-      reads: new SlicedReads(),
+      reads: new SlicedReads(time),
       slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
       scripts: new ScriptRunner({
         engine: own,
