@@ -1,29 +1,12 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { UserReader } from '../access/read-users.ts';
-import type { UserTable } from '../access/user-directory.ts';
 import { type Row, readReply, runCommand, withClient } from '../server/testing/expect-replies.ts';
 import { RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
+import { noAuth, noCommand, noKey, users } from './testing/sample-users.ts';
 
-const rights = [
-  { name: 'default', access: 'Admin' },
-  { name: 'app', access: 'ReadWrite', keys: ['{app}*', 'shared'] },
-  { name: 'reader', access: 'ReadOnly' },
-  { name: 'writer', access: 'ReadWrite' },
-];
-const usersOf = (given: readonly { readonly name: string }[]): UserTable =>
-  new UserReader().read(
-    { users: JSON.stringify(given), password: undefined, passwordsDirectory: '/x' },
-    new Map(given.map(({ name }) => [name, `${name}-secret`])),
-  ).table;
-const users = usersOf(rights);
-
-const noAuth = '-NOAUTH Authentication required.\r\n';
 const wrongPassword = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
-const noKey =
-  '-NOPERM this user has no permissions to access one of the keys used as arguments\r\n';
 const noKeyInScript =
   "-ERR The user executing the script can't access at least one of the keys mentioned in the command arguments\r\n";
 const noCommandInScript = '-ERR Unknown Redis command called from script\r\n';
@@ -34,8 +17,6 @@ const tooLongInScript =
   '-ERR the commands of the script read or changed too much data in one step, and were undone: run several scripts\r\n';
 const callAll = 'return redis.pcall(unpack(ARGV))';
 const script = (...words: readonly string[]) => ['EVAL', callAll, '1', '{app}1', ...words];
-const noCommand = (name: string) =>
-  `-NOPERM this user has no permissions to run the '${name}' command\r\n`;
 
 /** Runs the rows on both ports of a node: one by one, and then all at once. */
 async function expectOnBothPorts(rows: readonly Row[]): Promise<void> {
@@ -244,119 +225,6 @@ describe('users', () => {
       ['EXEC', '*1\r\n:1\r\n'],
       ['DEL {app}1', ':1\r\n'],
     ]));
-
-  it('lose their rights at once when they are removed or changed', () =>
-    withClient(
-      async (client, { services }) => {
-        await client.expect(['AUTH', 'writer', 'writer-secret'], '+OK\r\n');
-        await client.expect(['SET', 'a', '1'], '+OK\r\n');
-        services.users.update(usersOf([{ ...rights[3], access: 'ReadOnly' } as never]));
-        await client.expect(['SET', 'a', '2'], noCommand('set'));
-        services.users.update(usersOf([]));
-        await client.expect(['GET', 'a'], noAuth);
-      },
-      { users },
-    ));
-
-  for (const port of ['any', 'direct'] as const) {
-    describe(`whose rights change, on the port ${port}`, () => {
-      const writer = { name: 'writer', access: 'ReadWrite' };
-      const changes = [
-        ['no user', [], /^NOAUTH/],
-        ['other keys', [{ ...writer, keys: ['x'] }], /^NOPERM/],
-        ['another database', [{ ...writer, database: 2 }], /^NOPERM/],
-        ['no writes', [{ ...writer, access: 'ReadOnly' }], /^NOPERM/],
-      ] as const;
-
-      async function serveWriter() {
-        const served = await serveAny(1, { users });
-        const [node] = served.nodes;
-        const address = (port === 'any' ? served.ports[0] : node?.port) ?? 0;
-        const [client, admin] = [
-          await RawClient.connect(address),
-          await RawClient.connect(address),
-        ];
-        await client.expect(['AUTH', 'writer', 'writer-secret'], '+OK\r\n');
-        await admin.expect(['AUTH', 'default-secret'], '+OK\r\n');
-        const change = (others: readonly (typeof writer)[]) =>
-          node?.services.users.update(usersOf([{ name: 'default', access: 'Admin' }, ...others]));
-        const stack = new AsyncDisposableStack();
-        for (const one of [served, client, admin]) stack.use(one);
-        return { client, admin, change, [Symbol.asyncDispose]: () => stack.disposeAsync() };
-      }
-
-      it('lose a transaction from the time in which they had all rights', async () => {
-        await using served = await serveWriter();
-        const { client, change } = served;
-        change([{ ...writer, access: 'ReadOnly' }]);
-        await client.expect(['MULTI'], '+OK\r\n');
-        change([{ ...writer, access: 'Admin' }]);
-        await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
-        change([{ ...writer, access: 'ReadOnly' }]);
-        await client.expect(['EXEC'], '-EXECABORT');
-      });
-
-      for (const [name, others, error] of changes) {
-        it(`stop waiting for elements: ${name}`, async () => {
-          await using served = await serveWriter();
-          const { client, admin, change } = served;
-          client.command('BLPOP', 'jobs', '0');
-          let clients = '';
-          while (!clients.includes('blocked_clients:1')) {
-            clients = String(await runCommand(admin, 'INFO', 'clients'));
-          }
-          change(others);
-          await admin.expect(['RPUSH', 'jobs', 'secret'], ':1\r\n');
-          expect(((await readReply(client)) as Error).message).to.match(error);
-          await admin.expect(['LLEN', 'jobs'], ':1\r\n');
-        });
-
-        it(`lose their queued commands: ${name}`, async () => {
-          await using served = await serveWriter();
-          const { client, admin, change } = served;
-          await client.expect(['MULTI'], '+OK\r\n');
-          await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
-          change(others);
-          expect(String(await runCommand(client, 'EXEC'))).to.match(/^Error: EXECABORT/);
-          change([writer]);
-          await client.expect(['AUTH', 'writer', 'writer-secret'], '+OK\r\n');
-          await admin.expect(['EXISTS', 'a'], ':0\r\n');
-        });
-      }
-
-      it('can discard a transaction in their former database', async () => {
-        await using served = await serveWriter();
-        await served.client.expect(['MULTI'], '+OK\r\n');
-        served.change(changes[2][1]);
-        await served.client.expect(['DISCARD'], '+OK\r\n');
-      });
-
-      it("don't disturb the transactions of others", async () => {
-        await using served = await serveWriter();
-        const { client, change } = served;
-        await client.expect(['MULTI'], '+OK\r\n');
-        await client.expect(['SET', 'a', '1'], '+QUEUED\r\n');
-        change([writer]);
-        await client.expect(['EXEC'], '*1\r\n+OK\r\n');
-      });
-    });
-  }
-
-  it('end for subscribers, too', () =>
-    withClient(
-      async (client, { port, services }) => {
-        await client.expect(['AUTH', 'writer', 'writer-secret'], '+OK\r\n');
-        client.command('SUBSCRIBE', 'news');
-        expect(await readReply(client)).to.deep.equal(['subscribe', 'news', 1]);
-        const others = usersOf(rights.filter(({ name }) => name !== 'writer'));
-        services.users.update(others);
-        await using publisher = await RawClient.connect(port);
-        await publisher.expect(['AUTH', 'default-secret'], '+OK\r\n');
-        await publisher.expect(['PUBLISH', 'news', 'secret'], ':1\r\n');
-        await client.expect(['PING'], noAuth);
-      },
-      { users },
-    ));
 
   it('are shown by ACL', () =>
     withClient(
