@@ -1,7 +1,8 @@
 /** Builds conditions with the semantics of metav1.Condition, and formats their messages. */
-import { type Reason, reasons } from './condition-reasons.ts';
+import { reasons } from './condition-reasons.ts';
 import { limits } from './limits.ts';
 import type { Condition } from './rdbcluster.ts';
+import type { Reason } from './reason.ts';
 
 /** The current state of a condition, without the times that `updateConditions` adds. */
 export interface NewCondition {

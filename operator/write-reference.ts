@@ -5,10 +5,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { conditionMeanings, type Reason, reasons } from './condition-reasons.ts';
+import { conditionMeanings, reasons } from './condition-reasons.ts';
 import { events } from './event-reasons.ts';
 import { backupConditions, backupEvents, backupReasons } from './jobs/backup-reasons.ts';
 import { importConditions, importEvents, importReasons } from './jobs/import-reasons.ts';
+import type { Reason } from './reason.ts';
 
 interface Kind {
   readonly kind: string;

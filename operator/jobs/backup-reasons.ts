@@ -1,6 +1,6 @@
 /** The conditions and Events of an RDbBackup. `write-reference.ts` writes docs/rdbbackup.md from them. */
 import { conditionMaker } from '../condition-format.ts';
-import type { Reason } from '../condition-reasons.ts';
+import type { Reason } from '../reason.ts';
 
 const nothing = '';
 
