@@ -7,7 +7,6 @@ import { randomFillSync } from 'node:crypto';
 import { channelStore } from '@r-db/leases/channel-store.ts';
 import { parsePeerKeys } from '@r-db/proto/peer-keys.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
-import { UserDirectory } from '../access/user-directory.ts';
 import type { Settings } from '../config/schema.ts';
 import { attachEngine } from '../engine/engine.ts';
 import type { GrpcContext } from '../grpc/grpc-context.ts';
@@ -23,19 +22,12 @@ import { ShardTime } from '../replication/shard-time.ts';
 import { AwayEnd, HomeEnd, replicationHome } from '../replication/thread-links.ts';
 import { RequestExecutor } from '../resp/any/request-executor.ts';
 import { RequestRouter } from '../resp/any/request-router.ts';
-import { InfoBaseline } from '../resp/info-counters.ts';
-import { KeyspaceNotifications } from '../resp/notifications/keyspace-notifications.ts';
-import { PubSub } from '../resp/pubsub/pubsub.ts';
 import type { Question } from '../resp/questions.ts';
 import type { Services } from '../resp/resp-context.ts';
 import { RespServer } from '../resp/resp-server.ts';
 import type { AnyPort } from '../resp/resp-server-options.ts';
-import { SlicedReads } from '../resp/sliced-reads.ts';
-import { SlowLog } from '../resp/slow-log.ts';
 import { TopologyHolder } from '../resp/topology-holder.ts';
-import { Tracking } from '../resp/tracking/tracking.ts';
 import { measureBusyShare } from '../runtime/busy-share.ts';
-import { ClientTime } from '../runtime/client-time.ts';
 import { systemClock } from '../runtime/clock.ts';
 import { watchGarbage } from '../runtime/garbage-watch.ts';
 import { serverLimits } from '../runtime/limits.ts';
@@ -44,18 +36,15 @@ import { makeLog } from '../runtime/log.ts';
 import { watchLoopDelay } from '../runtime/loop-delay.ts';
 import { recordPeakMemory } from '../runtime/memory-figures.ts';
 import { PeerRefusals } from '../runtime/peer-refusals.ts';
-import { readMicroseconds } from '../runtime/precise-time.ts';
 import { observeProcessMemory } from '../runtime/process-memory.ts';
-import { Rates } from '../runtime/rates.ts';
 import { schedulerOn } from '../runtime/scheduler.ts';
 import { SpareMemory } from '../runtime/spare-memory.ts';
-import { ProcessStatistics, type ThreadStatistics } from '../runtime/statistics.ts';
+import type { ThreadStatistics } from '../runtime/statistics.ts';
 import type { NodeAddresses, Topology } from '../runtime/topology.ts';
-import { Turn } from '../runtime/turn.ts';
 import { threadMicroseconds } from '../scripts/processor-time.ts';
-import { ScriptRunner } from '../scripts/script-runner.ts';
 import { inputMeter } from '../sockets/input-meter.ts';
 import { Evictor } from './evictor.ts';
+import { makeServices } from './make-services.ts';
 import { makeVolume } from './make-volume.ts';
 import { watchPauses } from './pause-watch.ts';
 import { Sweeper } from './sweeper.ts';
@@ -106,54 +95,14 @@ class DataThread {
     this.#settings = start.settings;
     this.#log = makeLog({ level: start.settings.logLevel, node: identity.node, thread });
     this.#questions = new ThreadQuestions(post);
-    const turn = new Turn();
     const batches = new Batches({ engine, onGathered: (shard) => this.#onGathered(shard) });
-    const statistics = new ProcessStatistics(start.statistics, threads);
-    const row = statistics.rows[thread];
-    const time = new ClientTime({ clock, turn });
-    const { publicationBytes, subscriptionBytes } = start.memoryBounds.serving;
-    const pubsub = new PubSub({
-      ...{ engine, batches, time, statistics, thread, ports: start.mesh },
-      queuedBytesMax: publicationBytes,
-      subscriptionBytesMax: subscriptionBytes,
-    });
-    const ask: Services['ask'] = (question) => this.#questions.askThreads(question);
-    const keyBytesMax = (): number => pubsub.freeBytes;
-    this.#services = {
-      engine,
-      batches,
-      turn,
-      time,
-      pubsub,
-      tracking: new Tracking({ engine, time, ask, keyBytesMax }),
-      notifications: new KeyspaceNotifications({
-        ...{ engine, pubsub, time, setting: start.settings.notifyKeyspaceEvents },
-      }),
-      clock,
-      identity,
-      topology: this.#topology,
-      statistics,
-      rates: new Rates({ engine, statistics, clock }),
-      reads: new SlicedReads(time),
-      slowLog: new SlowLog({ thread, threads, nowMs: clock.nowMs }),
-      scripts: new ScriptRunner({
-        engine,
-        memory: start.scripts,
-        limitFactor: start.settings.scriptLimitFactor,
-        nowMicroseconds: () => readMicroseconds(clock),
-        log: (isWarning, message) => this.#log[isWarning ? 'warn' : 'info']({}, message),
-        count: (name) => row?.add(name, 1),
-      }),
-      infoBaseline: new InfoBaseline(),
-      users: new UserDirectory(start.users, (failure) => {
-        row?.add(failure === 'wrong' ? 'failedLogins' : 'refusedLogins', 1);
-      }),
-      thread,
-      threads,
-      startedMs: start.startedMs,
+    this.#services = makeServices(start, {
+      ...{ engine, batches, clock, topology: this.#topology, log: this.#log },
       settings: () => this.#settings,
-      ask,
-    };
+      ask: (question) => this.#questions.askThreads(question),
+    });
+    const { pubsub } = this.#services;
+    const row = this.#row;
     this.#sweeper = new Sweeper({ engine, batches, clock, thread, threads });
     this.#evictor = new Evictor({
       ...{ engine, batches, clock, policy: start.settings.whenFull },
