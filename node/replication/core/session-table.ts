@@ -32,6 +32,7 @@ import {
   unframe,
 } from './session-codec.ts';
 import { resultBytes, type SessionMemory, sessionBytes, sizeOf } from './session-memory.ts';
+import { StoredSessions } from './stored-sessions.ts';
 
 export type { RequestId } from './session-codec.ts';
 
@@ -58,8 +59,7 @@ export type SessionBounds = {
 
 export class Sessions {
   readonly #bounds: SessionBounds;
-  /** By `sessionKey`. The session that wrote least recently comes first. */
-  readonly #table = new Map<string, SessionState>();
+  readonly #stored: StoredSessions;
   /** By session, then by request number: requests that are neither committed nor rolled back. */
   readonly #pending = new Map<string, Map<number, 'begun' | 'gathered' | 'out'>>();
   /** The start times of the early sessions, by their keys. Undefined: they must be searched in the table. */
@@ -74,23 +74,14 @@ export class Sessions {
   #endedBeforeMs = 0;
   /** The value of `endedBefore` in the last entry. Followers know no newer one. */
   #endedBeforeSentMs = 0;
-  #ownBytes = 0;
   readonly #memory: SessionMemory | undefined;
 
   /** `memory`: shared by the shards of a node. */
   constructor(bounds: SessionBounds = limits, memory?: SessionMemory) {
     this.#bounds = bounds;
     this.#memory = memory;
+    this.#stored = new StoredSessions(memory);
     this.#deferred = new DeferredAnswers(bounds.sessionResultsMax, memory);
-  }
-
-  get #bytes(): number {
-    return this.#ownBytes;
-  }
-
-  set #bytes(bytes: number) {
-    if (this.#memory !== undefined) this.#memory.bytes += bytes - this.#ownBytes;
-    this.#ownBytes = bytes;
   }
 
   get #bytesMax(): number {
@@ -99,12 +90,12 @@ export class Sessions {
   }
 
   get size(): number {
-    return this.#table.size;
+    return this.#stored.table.size;
   }
 
   /** The memory that sessions and their answers use. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#stored.bytes;
   }
 
   /** Milliseconds since 1970. Unknown sessions that began before this time have ended. */
@@ -136,7 +127,7 @@ export class Sessions {
     // The session is about to be forgotten. If it began again now, it would lack its earlier
     // writes.
     if (this.#out?.ended.includes(key) === true) return { kind: 'pending' };
-    const known = this.#table.get(key);
+    const known = this.#stored.table.get(key);
     if (number < answeredBelow || !this.#mayBegin(session, known, wallMs)) return { kind: 'ended' };
     const found = findAnswer(known, number) ?? findAnswer(this.#deferred.findSession(key), number);
     if (found !== undefined) return found;
@@ -153,12 +144,12 @@ export class Sessions {
    */
   #admitEarly(key: string, session: Uint8Array, wallMs: number): boolean {
     this.#early ??= new Map(
-      [...this.#table]
+      [...this.#stored.table]
         .filter(([, state]) => isEarly(state.session, wallMs))
         .map(([known, state]) => [known, startMsOf(state.session)]),
     );
     const early = this.#early;
-    const isFull = this.#bytes > 2 * this.#bytesMax;
+    const isFull = this.#stored.bytes > 2 * this.#bytesMax;
     if (!isFull && early.has(key)) return true;
     // Only a write makes room. So a full table admits one early session if it can forget all others.
     const countMax = isFull ? 1 : this.#bounds.sessionsMax / 2;
@@ -229,7 +220,9 @@ export class Sessions {
   }
 
   get #exceedsBounds(): boolean {
-    return this.#table.size > this.#bounds.sessionsMax || this.#bytes > this.#bytesMax;
+    return (
+      this.#stored.table.size > this.#bounds.sessionsMax || this.#stored.bytes > this.#bytesMax
+    );
   }
 
   #sealRecords(engine: Uint8Array, wallMs: number): Uint8Array {
@@ -296,7 +289,7 @@ export class Sessions {
 
   /** Encodes all committed sessions, for the end of a snapshot. */
   encode(): Uint8Array {
-    return encodeTable(this.#endedBeforeMs, this.#table);
+    return encodeTable(this.#endedBeforeMs, this.#stored.table);
   }
 
   /** Replaces the table with that of a snapshot. Throws RangeError for invalid bytes. */
@@ -306,8 +299,7 @@ export class Sessions {
     this.#endedBeforeMs = endedBeforeMs;
     this.#endedBeforeSentMs = endedBeforeMs;
     for (const [key, state] of sessions) {
-      this.#table.set(key, state);
-      this.#bytes += sizeOf(state);
+      this.#stored.addSession(key, state);
     }
   }
 
@@ -319,17 +311,16 @@ export class Sessions {
     this.clear();
     this.#endedBeforeMs = parent.#endedBeforeMs;
     this.#endedBeforeSentMs = parent.#endedBeforeSentMs;
-    for (const [key, { session, answeredBelow, results }] of parent.#table) {
+    for (const [key, { session, answeredBelow, results }] of parent.#stored.table) {
       const state = { session, answeredBelow, results: new Map(results) };
-      this.#table.set(key, state);
-      this.#bytes += sizeOf(state);
+      this.#stored.addSession(key, state);
     }
     for (const record of parent.#deferred.listRecords()) this.#deferRecord(record);
   }
 
   /** The copy is replaced, so all sessions are removed. */
   clear(): void {
-    this.#table.clear();
+    this.#stored.clear();
     this.#pending.clear();
     this.#room = undefined;
     this.#deferred.clear();
@@ -338,7 +329,6 @@ export class Sessions {
     this.#out = undefined;
     this.#endedBeforeMs = 0;
     this.#endedBeforeSentMs = 0;
-    this.#bytes = 0;
   }
 
   #mayBegin(session: Uint8Array, known: SessionState | undefined, wallMs: number): boolean {
@@ -348,7 +338,7 @@ export class Sessions {
     // A session that claims to begin later would, once forgotten, end all sessions that begin
     // before that time.
     if (startMs > wallMs + this.#bounds.sessionAheadMaxMs) return false;
-    if (this.#table.size < this.#bounds.sessionsMax) return true;
+    if (this.#stored.table.size < this.#bounds.sessionsMax) return true;
     if (this.#room?.wallMs !== wallMs) {
       this.#room = { wallMs, exists: this.#listIdleSessions(wallMs).next().done !== true };
     }
@@ -364,16 +354,16 @@ export class Sessions {
     const records = this.#boundResults([...deferred, ...this.#gathered]);
     this.#gathered = [];
     const fresh = new Set<string>();
-    let bytes = this.#bytes;
+    let bytes = this.#stored.bytes;
     for (const { key, result } of records) {
-      if (!this.#table.has(key) && !fresh.has(key)) {
+      if (!this.#stored.table.has(key) && !fresh.has(key)) {
         fresh.add(key);
         bytes += sessionBytes;
       }
       bytes += resultBytes + (result?.length ?? 0);
     }
     const ended: string[] = [];
-    let size = this.#table.size + fresh.size;
+    let size = this.#stored.table.size + fresh.size;
     const bytesMax = this.#bytesMax;
     const idle = this.#listIdleSessions(wallMs);
     while (size > this.#bounds.sessionsMax || bytes > bytesMax) {
@@ -383,7 +373,7 @@ export class Sessions {
       if (oldest === undefined) break;
       ended.push(oldest);
       size--;
-      const state = this.#table.get(oldest) as SessionState;
+      const state = this.#stored.table.get(oldest) as SessionState;
       bytes -= sizeOf(state);
       endedBeforeMs = Math.max(endedBeforeMs, startMsOf(state.session) + 1);
     }
@@ -394,7 +384,7 @@ export class Sessions {
   #boundResults(records: readonly SessionRecord[]): SessionRecord[] {
     const sorted = new Map<string, Float64Array>();
     return records.map((record) => {
-      const results = this.#table.get(record.key)?.results;
+      const results = this.#stored.table.get(record.key)?.results;
       if (results === undefined || results.size < this.#bounds.sessionResultsMax) return record;
       const numbers = sorted.get(record.key) ?? new Float64Array(results.keys()).sort();
       sorted.set(record.key, numbers);
@@ -405,72 +395,27 @@ export class Sessions {
 
   /** Sessions without pending writes and without a start in the future. The least recent one comes first. */
   *#listIdleSessions(wallMs: number): Generator<string, undefined> {
-    for (const [key, { session }] of this.#table) {
+    for (const [key, { session }] of this.#stored.table) {
       if (!this.#pending.has(key) && startMsOf(session) <= wallMs) yield key;
     }
   }
 
-  #applySection({ endedBeforeMs, ended, records }: Section): void {
-    this.#endedBeforeMs = Math.max(this.#endedBeforeMs, endedBeforeMs);
+  #applySection(section: Section): void {
+    this.#endedBeforeMs = Math.max(this.#endedBeforeMs, section.endedBeforeMs);
     this.#endedBeforeSentMs = this.#endedBeforeMs;
-    for (const key of ended) {
-      const state = this.#table.get(key);
-      if (state === undefined) continue;
-      this.#bytes -= sizeOf(state);
-      this.#table.delete(key);
-    }
+    this.#stored.applyChanges(section);
     this.#room = undefined;
-    // Sessions move in the order of their last records. Moving one key repeatedly is slow in a large map.
-    const bySession = Map.groupBy(records.toReversed(), ({ key }) => key);
-    for (const own of [...bySession.values()].reverse()) this.#storeRecords(own.reverse());
-  }
-
-  /** Stores all records that one session has in an entry. */
-  #storeRecords(records: readonly SessionRecord[]): void {
-    const { key, session } = records[0] as SessionRecord;
-    const known = this.#table.get(key);
-    // The ID can be a view that would keep its whole request alive.
-    const state: SessionState = known ?? {
-      session: new Uint8Array(session),
-      answeredBelow: 0,
-      results: new Map(),
-    };
-    if (known === undefined) this.#bytes += sessionBytes;
-    // The session wrote last, so it moves to the end.
-    this.#table.delete(key);
-    this.#table.set(key, state);
-    const { results, answeredBelow: before } = state;
-    for (const { number, answeredBelow, result } of records) {
-      state.answeredBelow = Math.max(state.answeredBelow, answeredBelow);
-      // After a snapshot, entries can come again that its table already includes. Answers that were
-      // forgotten since stay forgotten.
-      if (results.has(number) || number < state.answeredBelow) continue;
-      this.#bytes += resultBytes + (result?.length ?? 0);
-      results.set(number, result);
-    }
-    // A client can send its numbers in any order, and with any gaps. So search the shorter list.
-    const below = state.answeredBelow;
-    if (below - before <= results.size) {
-      for (let number = before; number < below; number++) this.#forgetAnswer(state, number);
-    } else {
-      for (const number of results.keys()) if (number < below) this.#forgetAnswer(state, number);
-    }
-  }
-
-  #forgetAnswer({ results }: SessionState, number: number): void {
-    const bytes = resultBytes + (results.get(number)?.length ?? 0);
-    if (results.delete(number)) this.#bytes -= bytes;
   }
 
   #setPending(key: string, number: number, state: 'begun' | 'gathered' | 'out'): void {
-    if (this.#room !== undefined && this.#table.has(key)) this.#room = undefined;
+    if (this.#room !== undefined && this.#stored.table.has(key)) this.#room = undefined;
     const numbers = this.#pending.get(key);
     if (numbers === undefined) this.#pending.set(key, new Map([[number, state]]));
     else numbers.set(number, state);
   }
 
   #clearPending(key: string, number: number): void {
-    if (this.#room !== undefined && this.#table.has(key)) this.#room = undefined;
+    if (this.#room !== undefined && this.#stored.table.has(key)) this.#room = undefined;
     const numbers = this.#pending.get(key);
     if (numbers?.delete(number) === true && numbers.size === 0) this.#pending.delete(key);
   }
