@@ -24,7 +24,7 @@ export async function askAllShards(
   ask = askShard,
 ): Promise<Uint8Array[]> {
   const { engine, clock } = call.services;
-  const untilMs = clock.monotonicMs() + forwardingLimits.forwardPatienceMsMin;
+  let untilMs: number | undefined;
   const command = encodeCommand(words);
   for (;;) {
     const shards = engine.shardNumbers().map((shard) => slotsOf(engine, shard));
@@ -37,7 +37,12 @@ export async function askAllShards(
       }),
     );
     if (call.isGone() || replies.every(({ length }) => length > 0)) return replies;
-    if (clock.monotonicMs() > untilMs) return shards.map(() => unavailable);
+    // The time only bounds how long this node needs to learn of a split. The questions have their own deadlines.
+    if (untilMs === undefined || engine.shardNumbers().length > shards.length) {
+      untilMs = clock.monotonicMs() + forwardingLimits.forwardPatienceMsMin;
+    } else if (clock.monotonicMs() > untilMs) {
+      return replies.map((reply) => (reply.length > 0 ? reply : unavailable));
+    }
     await wait(forwardingLimits.forwardRetryMs);
   }
 }

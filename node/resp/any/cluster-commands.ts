@@ -7,6 +7,7 @@ import { engineLimits } from '../../engine/limits.ts';
 import { cellOfCursor, slotsPerCell } from '../../engine/scan-cursor.ts';
 import { client as clientCommand } from '../commands/client.ts';
 import { word } from '../commands/command.ts';
+import { describeUnfinishedFlush } from '../commands/flush.ts';
 import { serverCommands } from '../commands/index.ts';
 import { chooseSections, infoText } from '../commands/info.ts';
 import { parseCursor } from '../commands/scan.ts';
@@ -59,15 +60,19 @@ const scan: ClusterCommand = (call) => {
 };
 
 /** Each leader deletes the keys of its shard. */
-const flushAll: ClusterCommand = async (call) => {
-  const replies = await askAllShards(call, call.words);
-  return errorOfWrite(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
-};
+const flushAll: ClusterCommand = async (call) => mergeFlush(await askAllShards(call, call.words));
 
-const flushDatabase: ClusterCommand = async (call) => {
-  const replies = await askDatabase(call);
-  return errorOfWrite(replies) ?? replies[0] ?? Buffer.from('+OK\r\n');
-};
+const flushDatabase: ClusterCommand = async (call) => mergeFlush(await askDatabase(call));
+
+/** A flush has no request ID. So even if all leaders refuse it, an earlier attempt can have deleted keys. */
+function mergeFlush(replies: readonly Uint8Array[]): Uint8Array {
+  const error = errorOfWrite(replies);
+  if (error === undefined) return replies[0] ?? Buffer.from('+OK\r\n');
+  const problem = Buffer.from(error).toString('latin1', 1);
+  // Wrong arguments fail every attempt.
+  if (problem.startsWith('ERR ')) return error;
+  return Buffer.from(`-${describeUnfinishedFlush(problem)}`, 'latin1');
+}
 
 /** One client after the other collects the keys of all shards, so their memory is bounded. */
 const keys: ClusterCommand = async (call) => {
@@ -88,12 +93,13 @@ const keys: ClusterCommand = async (call) => {
   return errorIn(replies) ?? Buffer.concat(all);
 };
 
-/** Asks the shards in a random order until one has a key. */
+/** Asks the shards in a random order until one has a key. The database is only empty if all have answered. */
 const randomKey: ClusterCommand = async (call) => {
   if (call.database !== 0) return askSlot(call, slotOfDatabase(call.database));
   const { engine } = call.services;
   const shards = [...engine.shardNumbers()];
   let reply: Uint8Array = new Uint8Array(0);
+  let error: Uint8Array | undefined;
   while (shards.length > 0) {
     const [shard = 0] = shards.splice(Math.floor(Math.random() * shards.length), 1);
     // One slot is enough to find the shard, also if it has split.
@@ -101,8 +107,9 @@ const randomKey: ClusterCommand = async (call) => {
     reply = await askSlot(call, firstSlot);
     // A null is `$-1` or `_`.
     if (reply[0] === 0x24 && reply[1] !== 0x2d) return reply;
+    error ??= errorIn([reply]);
   }
-  return reply;
+  return error ?? reply;
 };
 
 /** The section Keyspace covers the cluster. The others describe the node. */

@@ -49,6 +49,26 @@ describe('commands for all keys of a node', () => {
       { shards: 2 },
     ));
 
+  for (const [status, code] of [
+    ['not-leader', 'TRYAGAIN'],
+    ['not-enough-in-sync', 'NOREPLICAS'],
+  ] as const) {
+    it(`reply with ${code} only before their first removal`, () =>
+      withClient(
+        async (client, { engine }) => {
+          const clearShard = engine.clearShard.bind(engine);
+          let slices = 1;
+          engine.clearShard = (...given) =>
+            slices-- > 0 ? clearShard(...given) : { status, cursor: 0n };
+          expect(await client.command('FLUSHALL').line())
+            .to.match(/^-UNKNOWN /)
+            .and.include(code);
+          expect(await client.command('FLUSHALL').line()).to.include(`-${code} `);
+        },
+        { shards: 2 },
+      ));
+  }
+
   it('accept the arguments of Redis', () =>
     expectReplies([
       ['FLUSHALL x', syntax],

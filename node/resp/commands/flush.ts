@@ -8,6 +8,13 @@ import {
 } from './command.ts';
 import { busyShard, ShardPatience } from './shard-patience.ts';
 
+interface Removal {
+  /** Undefined: all databases. */
+  readonly database: number | undefined;
+  /** A slice has run, so keys can be gone. */
+  hasBegun: boolean;
+}
+
 /**
  * FLUSHALL and FLUSHDB. Other commands run in between: they can see a part of the keys, and keys that
  * they write can stay. The reply follows when all removals are committed.
@@ -24,8 +31,10 @@ function flush(name: string): ServerCommand {
       }
       const { client } = call.connection;
       const database = name === 'FLUSHALL' ? undefined : client.database;
-      const problem = await coverSplits(call, () => clearShards(call, database));
-      return problem === undefined ? reply.ok() : reply.error(problem);
+      const removal: Removal = { database, hasBegun: false };
+      const problem = await coverSplits(call, () => clearShards(call, removal));
+      if (problem === undefined) return reply.ok();
+      return reply.error(removal.hasBegun ? describeUnfinishedFlush(problem) : problem);
     },
   };
 }
@@ -33,11 +42,16 @@ function flush(name: string): ServerCommand {
 export const flushAll = flush('FLUSHALL');
 export const flushDatabase = flush('FLUSHDB');
 
+/** Most errors promise that nothing was written. Returns the error of a flush that can have deleted keys. */
+export function describeUnfinishedFlush(problem: string): string {
+  return problem.startsWith('UNKNOWN ') ? problem : `UNKNOWN some keys may be deleted: ${problem}`;
+}
+
 /** Returns an error if some keys may be left. */
-async function clearShards(call: Call, database: number | undefined): Promise<string | undefined> {
-  const shards = database === undefined ? allCoveredShards(call) : coveredShards(call);
+async function clearShards(call: Call, removal: Removal): Promise<string | undefined> {
+  const shards = removal.database === undefined ? allCoveredShards(call) : coveredShards(call);
   for (const shard of shards) {
-    const problem = await clearShard(call, shard, database);
+    const problem = await clearShard(call, shard, removal);
     if (problem !== undefined) return problem;
   }
   return undefined;
@@ -46,9 +60,10 @@ async function clearShards(call: Call, database: number | undefined): Promise<st
 async function clearShard(
   { connection, services }: Call,
   shard: number,
-  database: number | undefined,
+  removal: Removal,
 ): Promise<string | undefined> {
   const { engine, batches, clock, time } = services;
+  const { database } = removal;
   const patience = new ShardPatience(services, shard);
   let cursor = 0n;
   for (;;) {
@@ -62,6 +77,7 @@ async function clearShard(
       continue;
     }
     patience.renew();
+    removal.hasBegun = true;
     connection.client.recordWrites(engine.gathered);
     const outcomes = await Promise.all(batches.promises()?.values() ?? []);
     if (outcomes.some((outcome) => outcome !== 'committed')) {
