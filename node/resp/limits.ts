@@ -39,7 +39,7 @@ export const inputLimits = {
   senderPatienceMs: 5_000,
   senderBytesPerMsMin: 64,
   /**
-   * If no client is slow, the next search waits this long, because a search visits all connections.
+   * Time between two searches for slow clients, because a search visits all connections.
    */
   senderSearchMs: 50,
   /**

@@ -49,6 +49,43 @@ describe('slow senders', () => {
     expect(order).to.deep.equal([1, 2, 0]);
   });
 
+  /** Returns silent senders, the slowest first, and an object that is ready to search them. */
+  function prepareSearch(count: number) {
+    const times = { begunMs: nowMs - 2_000, lastBytesMs: nowMs - 2_000 };
+    const senders = Array.from(
+      { length: count },
+      (_, bytes) => new FakeSender({ bytes, ...times }),
+    );
+    const counts = { searches: 0 };
+    const slow = new SlowSenders(clock, () => {
+      counts.searches++;
+      return senders;
+    });
+    slow.check();
+    nowMs += inputLimits.senderSearchMs;
+    return { senders, slow, counts };
+  }
+
+  it('need only one search, even if thousands are cut off', () => {
+    const { senders, slow, counts } = prepareSearch(2_000);
+    while (slow.cutOffSlowest('heap'));
+    expect(senders.every(({ isCutOff }) => isCutOff)).to.equal(true);
+    expect(counts.searches).to.equal(1);
+  });
+
+  it('stay if they have continued since the search', () => {
+    const { senders, slow } = prepareSearch(3);
+    slow.cutOffSlowest('heap');
+    Object.assign(senders[1]?.incomplete ?? {}, { lastBytesMs: nowMs });
+    slow.cutOffSlowest('heap');
+    expect(senders.map(({ isCutOff }) => isCutOff)).to.deep.equal([true, false, true]);
+  });
+
+  it('are found although a search for the other place has failed', () => {
+    const { slow } = prepareSearch(1);
+    expect([slow.cutOffSlowest('arena'), slow.cutOffSlowest('heap')]).to.deep.equal([false, true]);
+  });
+
   it('are not cut off if the thread itself was blocked', () => {
     const sender = new FakeSender({ place: 'arena' });
     const slow = new SlowSenders(clock, () => [sender]);

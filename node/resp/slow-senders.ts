@@ -22,11 +22,19 @@ export interface Sender {
   retryRoomless(nowMs: number): boolean;
 }
 
+interface SlowSender {
+  readonly sender: Sender;
+  readonly place: Place;
+  readonly rate: number;
+}
+
 export class SlowSenders {
   /** Connections whose incomplete command has no room, oldest first. */
   readonly roomless = new Set<Sender>();
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #all: () => Iterable<Sender>;
+  /** The result of the last search. The slowest sender comes last. */
+  #slow: Partial<Record<Place, SlowSender[]>> = {};
   #searchAgainMs = 0;
   #retries = false;
   #checkedMs = 0;
@@ -42,21 +50,30 @@ export class SlowSenders {
    */
   cutOffSlowest(place: Place): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs < this.#searchAgainMs || this.#wasLate(nowMs)) return false;
-    let slowest: Sender | undefined;
-    let least = Number.POSITIVE_INFINITY;
+    if (this.#wasLate(nowMs)) return false;
+    if (nowMs >= this.#searchAgainMs) this.#searchSenders(nowMs);
+    const slow = this.#slow[place] ?? [];
+    for (let next = slow.pop(); next !== undefined; next = slow.pop()) {
+      const command = next.sender.incomplete;
+      if (command?.place !== place || !Number.isFinite(slowRate(command, nowMs))) continue;
+      next.sender.cutOffSender();
+      return true;
+    }
+    return false;
+  }
+
+  /** One search serves many calls. Otherwise thousands of slow senders would stall the thread for seconds. */
+  #searchSenders(nowMs: number): void {
+    const found: SlowSender[] = [];
     for (const sender of this.#all()) {
       const command = sender.incomplete;
-      if (command?.place !== place) continue;
+      if (command === undefined) continue;
       const rate = slowRate(command, nowMs);
-      if (rate < least) {
-        least = rate;
-        slowest = sender;
-      }
+      if (Number.isFinite(rate)) found.push({ sender, rate, place: command.place });
     }
-    if (slowest === undefined) this.#searchAgainMs = nowMs + inputLimits.senderSearchMs;
-    else slowest.cutOffSender();
-    return slowest !== undefined;
+    found.sort((left, right) => right.rate - left.rate);
+    this.#slow = Object.groupBy(found, ({ place }) => place);
+    this.#searchAgainMs = this.#clock.monotonicMs() + inputLimits.senderSearchMs;
   }
 
   /**
@@ -77,6 +94,7 @@ export class SlowSenders {
     const nowMs = this.#clock.monotonicMs();
     const wasLate = this.#wasLate(nowMs);
     this.#checkedMs = nowMs;
+    if (wasLate || nowMs >= this.#searchAgainMs) this.#slow = {};
     // Timers run before the thread reads again.
     if (wasLate) this.#searchAgainMs = nowMs + inputLimits.senderSearchMs;
     for (const sender of wasLate ? [] : this.#all()) {
