@@ -87,9 +87,10 @@ export class InputAllowance {
 
   /** Whether the thread can store input that could also wait in the kernel. */
   get hasSpareRoom(): boolean {
-    const { readAheadInputShare, readAheadBudgetShare } = inputLimits;
+    const { readAheadInputShare, readAheadHeapShare, readAheadBudgetShare } = inputLimits;
     if (this.#bytes.heap > this.#bytesMax.heap * inputLimits.forwardingInputShare) return false;
     if (this.#bytes.arena > this.#bytesMax.arena * readAheadInputShare) return false;
+    if (this.#bytes.arena > this.#bytesMax.heap * readAheadHeapShare) return false;
     const { used, budget } = this.engine.memoryStatistics();
     return used < budget * readAheadBudgetShare;
   }

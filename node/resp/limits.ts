@@ -111,6 +111,8 @@ export const inputLimits = {
   readAheadChunkBytesMin: 2 * kibibyte,
   /** It ends when input has this part of its room in the arena. Larger: the last reads of many connections find none. */
   readAheadInputShare: 1 / 16,
+  /** That input must also fit into this part of the heap, where it moves if the node fills up. Larger: connections end then. */
+  readAheadHeapShare: 1 / 4,
   /** It also ends at this part of the data budget. Larger: its buffers make a node refuse writes or evict keys. */
   readAheadBudgetShare: 3 / 4,
 } as const;

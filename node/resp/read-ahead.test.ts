@@ -24,6 +24,8 @@ async function measureReadAhead({ port, first = push, isFull, awaitedBytes = 0 }
   const node = served.nodes[0] ?? expect.fail('no node');
   const commits = served.commits[0] ?? expect.fail('no node');
   const { engine } = node;
+  // A slow machine could postpone the first write, and stored commands begin no read-ahead.
+  node.services.time.isOverAfter = () => false;
   await using client = await RawClient.connect(port === 'any' ? (served.ports[0] ?? 0) : node.port);
   await using other = await RawClient.connect(node.port);
   await runCommand(client, 'PING');
@@ -65,3 +67,52 @@ for (const port of ['any', 'direct'] as const) {
     });
   });
 }
+
+interface Crowd {
+  readonly clients: number;
+  /** All clients send these commands, and the node can read between two steps. */
+  readonly steps: readonly (readonly Uint8Array[])[];
+  /** The arena has no room left when the first write is committed. */
+  readonly fillsUp?: boolean;
+}
+
+/** Sends pipelines behind an uncommitted write, and expects a reply to each command, which can be an error. */
+async function expectAllServed({ clients, steps, fillsUp }: Crowd): Promise<void> {
+  const bounds = { inputBytes: 2 * 2 ** 20, outputBytes: 16 * 2 ** 20 };
+  const sizes = fillsUp ? {} : { budgetBytes: 32 * 2 ** 20, valueBytesMax: 65_536 };
+  await using served = await serveAny(1, { shards: 1, bounds, ...sizes });
+  const node = served.nodes[0] ?? expect.fail('no node');
+  const commits = served.commits[0] ?? expect.fail('no node');
+  await using stack = new AsyncDisposableStack();
+  const connect = async () => {
+    const client = stack.use(await RawClient.connect(served.ports[0] ?? 0));
+    await runCommand(client, 'PING');
+    return client;
+  };
+  const other = await connect();
+  const all = await Promise.all(Array.from({ length: clients }, connect));
+  commits.setReplicated(0, true);
+  for (const step of [...steps, [encode(['QUIT'])]]) {
+    for (const client of all) client.send(Buffer.concat(step));
+    for (let turn = 0; turn < 20; turn++) await runCommand(other, 'PING');
+  }
+  if (fillsUp) node.engine.allocateBuffer = () => 0;
+  while (!commits.setReplicated(0, false));
+  const replies = await Promise.all(all.map((client) => client.rest()));
+  const counts = new Set(replies.map((text) => text.split('\n').length - 1));
+  expect([...counts]).to.deep.equal([steps.flat().length + 1]);
+}
+
+describe('many pipelines that are read ahead', () => {
+  const set = encode(['SET', 'key', 'x'.repeat(2100)]);
+  const select = encode(['SELECT', '0']);
+
+  it('keep their connections if long reads follow short ones', async () => {
+    await expectAllServed({ clients: 100, steps: [[set], [select], Array(40).fill(set)] });
+  });
+
+  it('keep their connections if the node fills up meanwhile', async () => {
+    const steps = [[set], [set, select, ...Array(130).fill(set)]];
+    await expectAllServed({ clients: 12, steps, fillsUp: true });
+  });
+});

@@ -5,7 +5,9 @@
  * Stored commands never begin a read-ahead. So a connection still has regular moments without a running
  * command, in which a shutdown can close it.
  */
+import { limits } from '../sockets/limits.ts';
 import type { CommandRunner, RunnerOptions } from './command-runner.ts';
+import type { HeldInput } from './held-input.ts';
 import { inputLimits } from './limits.ts';
 
 export class ReadAhead {
@@ -25,8 +27,16 @@ export class ReadAhead {
     this.#isUseful = !wasStored && runsTogether && consumed >= inputLimits.readAheadChunkBytesMin;
   }
 
-  /** Whether the connection reads again, although it stores so many bytes that can't run yet. */
-  allowsRead(heldBytes: number): boolean {
+  /**
+   * Makes room for a chunk that can't run yet, and for the next read. Returns false if the connection must not read ahead.
+   * Without this room, hundreds of connections could see the same spare memory, and then lose their input.
+   */
+  reserveRead(held: HeldInput, chunkBytes: number): boolean {
+    if (!this.#allowsRead(held.length + chunkBytes)) return false;
+    return held.reserve(chunkBytes + limits.inputBytes, this.#runner.needed);
+  }
+
+  #allowsRead(heldBytes: number): boolean {
     if (!this.#isUseful || heldBytes > inputLimits.readAheadBytesMax) return false;
     const { client, context, output } = this.#options;
     const { blocked } = this.#runner;

@@ -289,7 +289,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     const bytes = this.heldBytes + chunk.length;
     const fits =
       this.#deferred.length === 0 && this.#held.reserve(chunk.length, this.#runner.needed);
-    const readsAhead = fits && this.#readAhead.allowsRead(bytes);
+    const readsAhead = fits && this.#readAhead.reserveRead(this.#held, chunk.length);
     if (!readsAhead && !this.client.readsWhileWaiting(bytes)) this.#socket.pause();
     if (fits) {
       this.#hold(chunk);
