@@ -129,7 +129,7 @@ describe('metrics', () => {
     );
     expect(text)
       .to.include('namespace: "4711"')
-      .and.not.match(/ 4711$/m);
+      .and.not.match(/ \[?4711\]?$/m);
   });
 
   it('cause alerts at the right time', async () => {

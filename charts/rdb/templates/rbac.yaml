@@ -95,7 +95,7 @@ metadata:
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    resourceNames: [{{ $name }}]
+    resourceNames: [{{ $name | quote }}]
     verbs: [get, update]
   # RBAC can't restrict create to a name.
   - apiGroups: [coordination.k8s.io]
