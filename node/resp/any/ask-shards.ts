@@ -24,7 +24,8 @@ export async function askAllShards(
   ask = askShard,
 ): Promise<Uint8Array[]> {
   const { engine, clock } = call.services;
-  let untilMs: number | undefined;
+  let untilMs = 0;
+  let knownShards = 0;
   const command = encodeCommand(words);
   for (;;) {
     const shards = engine.shardNumbers().map((shard) => slotsOf(engine, shard));
@@ -38,7 +39,8 @@ export async function askAllShards(
     );
     if (call.isGone() || replies.every(({ length }) => length > 0)) return replies;
     // The time only bounds how long this node needs to learn of a split. The questions have their own deadlines.
-    if (untilMs === undefined || engine.shardNumbers().length > shards.length) {
+    if (engine.shardNumbers().length > knownShards) {
+      knownShards = engine.shardNumbers().length;
       untilMs = clock.monotonicMs() + forwardingLimits.forwardPatienceMsMin;
     } else if (clock.monotonicMs() > untilMs) {
       return replies.map((reply) => (reply.length > 0 ? reply : unavailable));

@@ -54,6 +54,21 @@ describe('an interrupted command for all shards', () => {
     expect(await askSlowShards(1)).to.equal(':1\r\n:1\r\n');
   });
 
+  it('is repeated after a second split, if this node learns of the first between two attempts', async () => {
+    await using served = await serveAny(1, { shards: 1 });
+    const { services } = served.nodes[0] ?? expect.fail('no node');
+    let attempts = 0;
+    const clock = { ...services.clock, monotonicMs: () => attempts * 60_000 };
+    const call = { services: { ...services, clock }, isGone: () => false } as ClusterCall;
+    const replies = await askAllShards(call, ['DBSIZE'], async (_, { firstSlot }) => {
+      if (firstSlot === 0 && ++attempts === 1) {
+        process.nextTick(() => served.split(0, { parent: 0, child: 1, firstSlot: 8192 }));
+      }
+      return Buffer.from(attempts <= 2 ? split : ':1\r\n');
+    });
+    expect(replies.join('')).to.equal(':1\r\n:1\r\n');
+  });
+
   it('keeps the other replies if this node never learns of a split', async () => {
     expect(await askSlowShards(100)).to.match(/^:1\r\n-CLUSTERDOWN/);
   });
