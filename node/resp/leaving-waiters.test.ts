@@ -104,7 +104,7 @@ describe('a client that waits for elements', () => {
     expect(await client.rest()).to.match(/^-CLUSTERDOWN /);
     await using flusher = await RawClient.connect(served.ports[0] ?? 0);
     flusher.command('FLUSHDB').socket.end();
-    expect(await flusher.rest()).to.match(/^-CLUSTERDOWN /);
+    expect(await flusher.rest()).to.match(/^-UNKNOWN some keys may be deleted: CLUSTERDOWN /);
   });
 
   it('gets an error for each write of a pipeline if it has left, and no shard has a leader', async () => {
