@@ -142,7 +142,7 @@ spec:
                   type: integer
                   format: int64
                 keys:
-                  description: Copied keys.
+                  description: Copied keys. After a failure, this is the last report, and the cluster can have more.
                   type: integer
                   format: int64
                 missing:
