@@ -2,6 +2,7 @@
  * Commands without keys that cover the whole cluster on the port `any`. Most ask each shard once, at
  * its leader. Their order in a pipeline is that of the client.
  */
+import type { SlotRange } from '@r-db/proto/slots.ts';
 import { slotOfDatabase } from '../../engine/database-functions.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { cellOfCursor, slotsPerCell } from '../../engine/scan-cursor.ts';
@@ -97,20 +98,22 @@ const keys: ClusterCommand = async (call) => {
 const randomKey: ClusterCommand = async (call) => {
   if (call.database !== 0) return askSlot(call, slotOfDatabase(call.database));
   const { engine } = call.services;
-  const shards = [...engine.shardNumbers()];
-  let reply: Uint8Array = new Uint8Array(0);
-  let error: Uint8Array | undefined;
-  while (shards.length > 0) {
-    const [shard = 0] = shards.splice(Math.floor(Math.random() * shards.length), 1);
-    // One slot is enough to find the shard, also if it has split.
-    const { firstSlot } = slotsOf(engine, shard);
-    reply = await askSlot(call, firstSlot);
-    // A null is `$-1` or `_`.
-    if (reply[0] === 0x24 && reply[1] !== 0x2d) return reply;
-    error ??= errorIn([reply]);
+  const ranges = engine.shardNumbers().map((shard) => slotsOf(engine, shard));
+  const command = encodeCommand(call.words);
+  let replies: Uint8Array[] = [];
+  while (ranges.length > 0) {
+    const [slots] = ranges.splice(Math.floor(Math.random() * ranges.length), 1) as [SlotRange];
+    const reply = await askShard(call, slots, command);
+    if (isKey(reply)) return reply;
+    replies.push(reply);
   }
-  return error ?? reply;
+  const hasSplit = replies.some(({ length }) => length === 0);
+  if (hasSplit) replies = await askAllShards(call, call.words);
+  return replies.find(isKey) ?? errorIn(replies) ?? replies[0] ?? new Uint8Array(0);
 };
+
+/** A null is `$-1` or `_`. */
+const isKey = (reply: Uint8Array): boolean => reply[0] === 0x24 && reply[1] !== 0x2d;
 
 /** The section Keyspace covers the cluster. The others describe the node. */
 const info: ClusterCommand = async (call) => {

@@ -86,4 +86,16 @@ describe('the port any, when a shard splits', () => {
     } while (cursor !== '0');
     expect([...found].sort()).to.deep.equal([...keys].sort());
   });
+
+  it('finds a random key that only the new shard has', async () => {
+    await readReply(client.command('DEL', ...keys.filter((key) => !upperKeys.includes(key))));
+    const router = served.routers[1] ?? expect.fail('no node');
+    const send = router.send.bind(router);
+    router.send = (request) => {
+      router.send = send;
+      served.split(1, split);
+      send(request);
+    };
+    expect(await readReply(client.command('RANDOMKEY'))).to.be.oneOf(upperKeys);
+  });
 });
