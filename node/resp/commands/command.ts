@@ -66,10 +66,15 @@ export interface Subcommand extends ServerCommand {
   readonly help: readonly string[];
 }
 
-/** Returns the shards that a command without keys covers, whatever database the client has selected. */
+/**
+ * Returns the shards that a command without keys covers, whatever database the client has selected.
+ * A shard that starts here is among them, because no other node covers its keys.
+ */
 export function allCoveredShards({ connection, services }: Call): readonly number[] {
   const { onlyShard } = connection;
-  return onlyShard === undefined ? ledShards(services.engine) : [onlyShard];
+  const { engine } = services;
+  if (onlyShard !== undefined) return [onlyShard];
+  return engine.shardNumbers().filter((shard) => engine.serving(shard).role !== 'elsewhere');
 }
 
 /** Returns the shards of the client's database that a command without keys covers. */
@@ -84,7 +89,9 @@ export function coveredShards(call: Call): readonly number[] {
 /** Counts the keys of each database in the shards that a command covers. */
 export function countKeys(call: Call): readonly KeyCounts[] {
   const { engine } = call.services;
-  const shards = new Set(allCoveredShards(call));
+  const { onlyShard } = call.connection;
+  // INFO doesn't wait for shards that start.
+  const shards = new Set(onlyShard === undefined ? ledShards(engine) : [onlyShard]);
   const first = { keys: 0, expiring: 0 };
   for (const shard of shards) {
     const { keys, expiring } = engine.shardStatistics(shard);

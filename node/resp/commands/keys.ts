@@ -81,7 +81,7 @@ async function listShard(
     if (time.isOver) await time.nextTurn();
     if (isGone()) return count;
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
-    if (part.status === 'not-leader') return options.database === 0 ? count : undefined;
+    if (part.status === 'not-leader') return undefined;
     if (part.status === 'park') {
       if (!(await patience.wait())) return undefined;
       continue;

@@ -2,7 +2,7 @@ import { slotOfDatabase } from '../../engine/database-functions.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { cellOfSlot, cursorOfCell } from '../../engine/scan-cursor.ts';
 import type { CellRange } from '../../engine/types.ts';
-import { type Call, coveredShards, type ServerCommand } from './command.ts';
+import { type Call, coveredShards, coverSplits, type ServerCommand } from './command.ts';
 import { busyShard, ShardPatience } from './shard-patience.ts';
 
 /** Keys behind the random position, of which one is chosen. */
@@ -16,18 +16,30 @@ export const randomKey: ServerCommand = {
   name: 'RANDOMKEY',
   arity: 1,
   run: async (call) => {
-    const { services, reply } = call;
-    const shard = randomShard(call);
-    if (shard === undefined) return reply.null();
-    const { database } = call.connection.client;
-    const cell = randomCell(services.engine.cellsOf(shard), database);
-    const start = cursorOfCell(cell) + BigInt(Math.floor(Math.random() * 2 ** hashBits));
-    const behind = await findKey(call, { shard, database }, start);
-    const key = behind === undefined ? await findKey(call, { shard, database }, 0n) : behind;
+    const { reply } = call;
+    const key = await coverSplits(call, () => searchShards(call));
     if (key === 'busy') return reply.error(busyShard);
     return key === undefined ? reply.null() : reply.bulk(key);
   },
 };
+
+/** All keys of a shard can have expired, so the database is only empty if no shard has one. */
+async function searchShards(call: Call): ReturnType<typeof findKey> {
+  const { engine, time } = call.services;
+  const { database } = call.connection.client;
+  let shards = coveredShards(call);
+  for (;;) {
+    const shard = randomShard(call, shards);
+    if (shard === undefined) return undefined;
+    const cell = randomCell(engine.cellsOf(shard), database);
+    const start = cursorOfCell(cell) + BigInt(Math.floor(Math.random() * 2 ** hashBits));
+    const place = { shard, database };
+    const key = (await findKey(call, place, start)) ?? (await findKey(call, place, 0n));
+    if (key !== undefined) return key;
+    shards = shards.filter((one) => one !== shard);
+    if (time.isOver) await time.nextTurn();
+  }
+}
 
 function randomCell({ first, end }: CellRange, database: number): number {
   if (database !== 0) return cellOfSlot(slotOfDatabase(database));
@@ -35,9 +47,9 @@ function randomCell({ first, end }: CellRange, database: number): number {
 }
 
 /** Chooses a shard by its number of keys. All keys of another database than 0 are in one. */
-function randomShard(call: Call): number | undefined {
+function randomShard(call: Call, shards: readonly number[]): number | undefined {
   const { engine } = call.services;
-  if (call.connection.client.database !== 0) return coveredShards(call)[0];
+  if (call.connection.client.database !== 0) return shards[0];
   const foreignKeys = new Map<number, number>();
   for (let database = 1; database < engineLimits.databases; database++) {
     const shard = engine.shardOfSlot(slotOfDatabase(database));
@@ -46,7 +58,7 @@ function randomShard(call: Call): number | undefined {
       (foreignKeys.get(shard) ?? 0) + engine.databaseStatistics(database).keys,
     );
   }
-  const counts = coveredShards(call).map((shard) => ({
+  const counts = shards.map((shard) => ({
     shard,
     keys: engine.shardStatistics(shard).keys - (foreignKeys.get(shard) ?? 0),
   }));

@@ -123,7 +123,8 @@ async function collect(
   for (let range = ranges[index]; range !== undefined; range = ranges[index]) {
     if (services.isGone()) return undefined;
     const { shard, first, end } = range;
-    if (cursor <= cursorOfCell(first) && engine.shardStatistics(shard).keys === 0) {
+    const isLed = engine.serving(shard).role === 'leader';
+    if (isLed && cursor <= cursorOfCell(first) && engine.shardStatistics(shard).keys === 0) {
       cursor = cursorOfCell(end);
       index++;
       continue;
@@ -137,7 +138,7 @@ async function collect(
       ...(options.type === undefined ? {} : { type: options.type }),
     };
     const part = engine.scan(shard, cursor, scanOptions, clock.nowMs(), clock.monotonicMs());
-    if (part.status === 'not-leader' && database !== 0) return undefined;
+    if (part.status === 'not-leader') return undefined;
     if (part.status === 'park') {
       if (keys.length > 0 && hasAdvanced()) {
         return { cursor, keys };
@@ -155,7 +156,7 @@ async function collect(
     }
     // The COUNT of Redis limits the examined keys, not the matching ones.
     left -= Math.max(1, part.looked);
-    const isAtEnd = part.status !== 'ok' || part.cursor === 0n;
+    const isAtEnd = part.cursor === 0n;
     cursor = isAtEnd ? cursorOfCell(end) : part.cursor;
     if (isAtEnd) index++;
     const isFull = left <= 0 || turns <= 0 || bytes >= bytesMax;

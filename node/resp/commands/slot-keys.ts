@@ -8,7 +8,7 @@ import { ShardPatience } from './shard-patience.ts';
  * Calls `take` with each key of a slot and a database until it returns false. The engine keeps the keys of 16
  * slots together, in a cell. So this scans one cell, in one slice for each event-loop turn, and
  * other commands run in between. Finds no keys if this node does not lead the slot. Returns false if
- * the shard was busy for too long, or the connection has closed.
+ * the shard was busy for too long or has moved meanwhile, or the connection has closed.
  */
 export async function keysInSlot(
   { connection, services }: Call,
@@ -17,8 +17,9 @@ export async function keysInSlot(
 ): Promise<boolean> {
   const { engine, clock, time } = services;
   const { database } = connection.client;
-  const shard = engine.shardOfSlot(slot);
-  const patience = new ShardPatience(services, shard);
+  let shard = engine.shardOfSlot(slot);
+  if (engine.serving(shard).role === 'elsewhere') return true;
+  let patience = new ShardPatience(services, shard);
   const options = {
     keysMax: serverLimits.countKeysSlice,
     bytesMax: serverLimits.scanBytesMax,
@@ -32,9 +33,13 @@ export async function keysInSlot(
     if (time.isOver) await time.nextTurn();
     if (connection.isClosed) return false;
     const part = engine.scan(shard, cursor, options, clock.nowMs(), clock.monotonicMs());
-    if (part.status === 'not-leader') {
-      return true;
+    if (engine.shardOfSlot(slot) !== shard) {
+      // The shard has split. The cursor is also valid in the new one.
+      shard = engine.shardOfSlot(slot);
+      patience = new ShardPatience(services, shard);
+      continue;
     }
+    if (part.status === 'not-leader') return false;
     if (part.status === 'park') {
       if (!(await patience.wait())) return false;
     } else {

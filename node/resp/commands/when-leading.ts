@@ -11,19 +11,17 @@ export function whenLeading(command: ServerCommand): ServerCommand {
   return {
     ...command,
     run: async (call) => {
-      const { connection, services, reply } = call;
-      const { engine } = services;
-      const { database } = connection.client;
-      for (const shard of coveredShards(call)) {
-        const patience = new ShardPatience(services, shard);
-        while (!hasPromises(services, shard)) {
-          const hasMoved = engine.serving(shard).role === 'elsewhere';
-          // In database 0, the command only covers the shards that are left.
-          if (hasMoved && database === 0) break;
-          if (hasMoved || !(await patience.wait())) return reply.error(busyShard);
-        }
+      const { services, reply } = call;
+      const patiences = new Map<number, ShardPatience>();
+      for (;;) {
+        // During each wait, shards can split or move.
+        const shard = coveredShards(call).find((one) => !hasPromises(services, one));
+        if (shard === undefined) return command.run(call);
+        const patience = patiences.get(shard) ?? new ShardPatience(services, shard);
+        patiences.set(shard, patience);
+        const hasMoved = services.engine.serving(shard).role === 'elsewhere';
+        if (hasMoved || !(await patience.wait())) return reply.error(busyShard);
       }
-      return command.run(call);
     },
   };
 }
