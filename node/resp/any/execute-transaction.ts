@@ -20,7 +20,7 @@ const end = encodeCommand(['EXEC']);
 const nothing = Buffer.alloc(0);
 const star = 0x2a;
 const noRoom = Buffer.from(
-  '-OOM the command was executed, but there is no memory for the replies of its slot: read long values outside of MULTI\r\n',
+  '-UNKNOWN the command was executed, but there is no memory for the replies of its slot: read long values outside of MULTI\r\n',
 );
 
 export interface ExecuteOptions extends Pick<ClientRequest, 'protocol' | 'database' | 'keys'> {

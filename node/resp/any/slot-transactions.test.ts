@@ -162,11 +162,11 @@ describe('transactions for each slot', () => {
     ]);
     const replies = (await execute(client, commands)) as unknown[];
     const kinds = new Set(
-      replies.map((reply) => (reply === value ? 'value' : String(reply).slice(0, 46))),
+      replies.map((reply) => (reply === value ? 'value' : String(reply).slice(0, 50))),
     );
     expect([...kinds].sort()).to.deep.equal([
       '1',
-      'Error: OOM the command was executed, but there',
+      'Error: UNKNOWN the command was executed, but there',
       'value',
     ]);
     const counters = some.map((name) => `{${name}}`);
