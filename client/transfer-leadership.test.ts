@@ -45,4 +45,19 @@ describe('the transfer of a leadership', () => {
     expect(String(error)).to.contain(message);
     expect(leader.handOverRefusals).to.have.length(1);
   });
+
+  it('has an unknown outcome if a refusal follows a broken connection', async () => {
+    leader.handOverRefusals.push(
+      { message, afterMs: 0, reason: 'break' },
+      { message, afterMs: handOverRetryMs },
+    );
+    const error = await client.transferLeadership(0, 'fake-1').catch((thrown: unknown) => thrown);
+    expect(error).to.include({ reason: 'OUTCOME_UNKNOWN' });
+    expect(String(error)).to.contain(message);
+  });
+
+  it('is repeated after a broken connection', async () => {
+    leader.handOverRefusals.push({ message, afterMs: 0, reason: 'break' });
+    expect(await client.transferLeadership(0, 'fake-1')).to.equal(2);
+  });
 });

@@ -13,7 +13,7 @@ import {
   seedTimeoutMs,
 } from './limits.ts';
 import type { NodeChannel } from './node-channel.ts';
-import { errorFromCall, RdbError, retryPolicyOf } from './rdb-error.ts';
+import { errorFromCall, isOutcomeUnknown, RdbError, retryPolicyOf } from './rdb-error.ts';
 import { backoffMs, delay } from './retry-delay.ts';
 import type { Router } from './router.ts';
 
@@ -35,6 +35,7 @@ export async function transferLeadership(
   const startMs = performance.now();
   const endMs = startMs + timeoutMs;
   let redirects = 0;
+  let hasLostAnswer = false;
   for (let attempt = 1; ; attempt++) {
     signal.throwIfAborted();
     const leftMs = Math.max(1, endMs - performance.now());
@@ -52,6 +53,9 @@ export async function transferLeadership(
           : errorFromCall(thrown as ServiceError, { reads: true, sent: true });
       // The refusal of another attempt would hide that this one can still succeed.
       if (error.reason === 'OUTCOME_UNKNOWN') throw error;
+      // `sendTransfer` throws RdbError only before it sends the request.
+      hasLostAnswer ||=
+        error !== thrown && (error.reason === 'UNAVAILABLE' || isOutcomeUnknown(error));
       if (error.leader !== undefined) router.topologyFollower.applyHint(error.leader);
       if (retryPolicyOf(error.reason) === 'elsewhere' && ++redirects <= redirectsAtOnceMax) {
         continue;
@@ -60,8 +64,12 @@ export async function transferLeadership(
       const waitMs = Math.max(error.retryAfterMs ?? 0, backoffMs(attempt, range, Math.random));
       const isRefused = error.reason === 'SHARD_MOVING';
       // Report the reason of the refusal early instead of retrying until the deadline.
-      if (isRefused && performance.now() - startMs >= handOverRetryMs) throw error;
-      if (!error.retryable || waitMs >= endMs - performance.now()) throw error;
+      const isFinal = isRefused && performance.now() - startMs >= handOverRetryMs;
+      if (isFinal || !error.retryable || waitMs >= endMs - performance.now()) {
+        if (!hasLostAnswer || isOutcomeUnknown(error)) throw error;
+        const message = `an attempt had no answer, so the transfer can still happen: ${error.message}`;
+        throw new RdbError('OUTCOME_UNKNOWN', message, { cause: error });
+      }
       await delay(waitMs, signal);
     }
   }

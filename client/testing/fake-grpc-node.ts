@@ -73,7 +73,8 @@ export interface FakeNode {
 }
 
 export interface HandOverRefusal {
-  readonly reason?: 'OUTCOME_UNKNOWN';
+  /** `break`: the connection breaks instead. */
+  readonly reason?: 'OUTCOME_UNKNOWN' | 'break';
   readonly message: string;
   readonly afterMs: number;
 }
@@ -189,11 +190,10 @@ export class GrpcNode implements FakeNode {
       transferLeadership: ({ request: { shard, to } }, callback) => {
         const elsewhere = this.#elsewhere(shard);
         const refusal = this.handOverRefusals.shift();
-        if (refusal !== undefined) {
-          setTimeout(
-            () => callback(handOverError(refusal.message, refusal.reason)),
-            refusal.afterMs,
-          );
+        const reason = refusal?.reason;
+        if (reason === 'break') this.#breakConnections();
+        else if (refusal !== undefined) {
+          setTimeout(() => callback(handOverError(refusal.message, reason)), refusal.afterMs);
         } else if (elsewhere !== undefined) callback(grpcError(9, elsewhere.message, elsewhere));
         else {
           const heir = this.#cluster.nodes.findIndex(({ name }) => name === to);
