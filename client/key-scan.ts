@@ -105,6 +105,7 @@ class KeyScan {
   #shardsTotal = 0;
   /** The shard whose leader gets the next request. */
   #routingShard = 0;
+  #hasPage = false;
   #failures = 0;
   #redirects = 0;
   #progressMs = performance.now();
@@ -170,17 +171,18 @@ class KeyScan {
 
   /** Goes to the next shard that exists. New shards have the highest numbers, so they come last. */
   #skipGap({ shards }: Topology): void {
-    if (this.#lastShard !== undefined) return;
-    const next = shards.find(({ shard }) => shard >= this.#shard)?.shard;
+    const next = shards.find(({ shard }) => shard >= (this.#lastShard ?? this.#shard))?.shard;
     if (next === undefined) {
       throw new RdbError('NO_LEADER', 'a shard has split, and the new one is still unknown');
     }
+    if (this.#lastShard !== undefined) return;
     if (next !== this.#shard) this.#routingShard = next;
     this.#shard = next;
   }
 
   #advance({ shard, resumeToken, shardsTotal }: ScanResponse): void {
     this.#shardsTotal = Math.max(this.#shardsTotal, shardsTotal);
+    this.#hasPage = true;
     this.#failures = 0;
     this.#redirects = 0;
     this.#token = copyIfSmall(resumeToken);
@@ -193,6 +195,8 @@ class KeyScan {
   }
 
   #atEnd(): boolean {
+    // The token of another client can name a shard that this one doesn't know yet.
+    if (!this.#hasPage) return false;
     const shards = this.#router.topologyFollower.current?.shards;
     if (shards === undefined || shards.length < this.#shardsTotal) return false;
     return this.#shard > (shards.at(-1)?.shard ?? -1);

@@ -60,4 +60,15 @@ describe('a client, when a shard splits', () => {
     }
     expect([...found].sort()).to.deep.equal([...keys].sort());
   });
+
+  for (const after of ['2..', '1.2.']) {
+    it(`continues the scan of a client that already knew the new shard, at ${after}`, async () => {
+      const shard = cluster.split(firstSlot);
+      cluster.leadSilently(shard, 1);
+      const found = Array.fromAsync(client.scan({ after }), ({ key }) => key);
+      await client.get('a');
+      cluster.lead(shard, 1);
+      expect(await found).to.include.members(upperKeys);
+    });
+  }
 });
