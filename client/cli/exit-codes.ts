@@ -20,7 +20,7 @@ export const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   usage: 'wrong arguments; nothing was sent',
   notFound: 'the key does not exist, or a condition did not hold',
   unreachable: 'no node could be reached, or no node leads the shard',
-  unknown: 'the time ended or the connection broke; a write may have happened',
+  unknown: 'the time ended, the connection broke, or a part failed; a write may have happened',
   interrupted: 'interrupted',
 };
 

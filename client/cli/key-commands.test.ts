@@ -59,4 +59,21 @@ describe('rdb', function () {
     await rdb('get a', { stderr, environment: { RDB_CA: '/missing/ca.crt' } });
     expect(String(stderr.read())).to.contain("can't read the file in RDB_CA");
   });
+
+  it('reports a refusal only if it has deleted no key', async () => {
+    const { faults } = cluster.leaderOf('a');
+    await rdb('set a 1');
+    // Operations on one key have separate batches.
+    faults.push('PERMISSION_DENIED', 'PERMISSION_DENIED');
+    expect(await rdb('del a a')).to.equal(exitCodes.failed);
+    faults.push('PERMISSION_DENIED');
+    expect(await rdb('del a a')).to.equal(exitCodes.unknown);
+  });
+
+  it('does not hide the unknown outcome of a deletion behind a refusal', async () => {
+    cluster
+      .leaderOf('a')
+      .faults.push('PERMISSION_DENIED', { after: 'OUTCOME_UNKNOWN' }, 'SESSION_ENDED');
+    expect(await rdb('del a a')).to.equal(exitCodes.unknown);
+  });
 });

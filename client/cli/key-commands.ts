@@ -1,10 +1,10 @@
 /** Commands about keys: get, set, del, incr, scan. */
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { type Bytes, op, type SetOptions } from '../mod.ts';
+import { type Bytes, op, RdbError, type SetOptions } from '../mod.ts';
 import { UsageError } from './arguments.ts';
 import type { ClusterCommand } from './cli-command.ts';
-import { exitCodes } from './exit-codes.ts';
+import { exitCodeOf, exitCodes } from './exit-codes.ts';
 import { jsonBytes, printable } from './output.ts';
 
 export const get: ClusterCommand = {
@@ -77,7 +77,13 @@ export const del: ClusterCommand = {
     const deleted = keys.filter((_, i) => outcomes[i]?.ok && outcomes[i].value);
     if (output.json) output.value({ deleted, count: deleted.length });
     else output.line(String(deleted.length));
-    for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+    const errors = outcomes.flatMap((outcome) => (outcome.ok ? [] : [outcome.error]));
+    // A refusal promises that nothing was written.
+    const cause = errors.find((error) => exitCodeOf(error) === exitCodes.unknown) ?? errors[0];
+    if (cause !== undefined) {
+      if (deleted.length === 0) throw cause;
+      throw new RdbError('OUTCOME_UNKNOWN', `some keys are deleted: ${cause.message}`, { cause });
+    }
     return deleted.length > 0 ? exitCodes.ok : exitCodes.notFound;
   },
 };
