@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterWriter } from '@r-db/client/import/cluster-writer.ts';
 import { connect } from '@r-db/client/rdb-client.ts';
+import { RdbError } from '@r-db/client/rdb-error.ts';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
 import { SlotRanges } from '@r-db/proto/slot-ranges.ts';
@@ -170,6 +171,18 @@ describe('a backup', function () {
     const openWriter = async () => expect.fail('the cluster was changed');
     const failure = await restoreBackup({ store, backup, openWriter, signal }).catch(String);
     expect(failure).to.contain('shard-0: it has changed');
+  });
+
+  it('reports that keys can be written if a later shard fails', async () => {
+    const store = new FolderStore(folder);
+    const accept = async () => undefined;
+    let shards = 0;
+    const openWriter = async () => {
+      if (++shards > 1) throw new RdbError('OUT_OF_MEMORY', 'full');
+      return { write: accept, settle: accept, [Symbol.asyncDispose]: accept };
+    };
+    const failure = await restoreBackup({ store, backup, openWriter, signal }).catch(String);
+    expect(failure).to.match(/OUT_OF_MEMORY.*can already have a part/);
   });
 
   it('is refused as a whole if a file is damaged or missing', async () => {

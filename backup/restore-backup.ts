@@ -41,6 +41,24 @@ export interface RestoredKeys {
  * BackupError if the backup is incomplete or damaged, and RdbError if the cluster has failed.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredKeys> {
+  let hasBegun = false;
+  const openWriter: RestoreOptions['openWriter'] = async (onRefusal) => {
+    const writer = await options.openWriter(onRefusal);
+    hasBegun = true;
+    return writer;
+  };
+  try {
+    return await restoreShards({ ...options, openWriter });
+  } catch (error) {
+    // Most reasons promise that nothing was written.
+    if (hasBegun && (error instanceof RdbError || error instanceof BackupError)) {
+      error.message += ' (the cluster can already have a part of the backup)';
+    }
+    throw error;
+  }
+}
+
+async function restoreShards(options: RestoreOptions): Promise<RestoredKeys> {
   const { store, backup, key, signal, onProgress } = options;
   const manifest = await readManifest(store, { backup, key });
   await checkFiles(options, manifest);

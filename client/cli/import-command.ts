@@ -62,6 +62,7 @@ export const importData: ClusterCommand = {
       await (isLive ? importLive : importFile)(source, { client, context, report });
     } catch (error) {
       showProblems(output, report);
+      if (report.hasBegun) output.error('The import can already have changed keys of the cluster.');
       throw error;
     } finally {
       clearInterval(progress);
@@ -221,8 +222,10 @@ async function openWriter(
     removesRefusedKeys: true,
   });
   try {
+    report.hasBegun = args.flag('flush');
     if (args.flag('flush')) await writer.deleteAllKeys();
     const keys = args.flag('replace') ? 0 : await writer.countKeys();
+    report.hasBegun ||= keys === 0;
     if (keys === 0) return writer;
     const choice = '--flush deletes them first, and --replace only replaces those with equal names';
     throw new RdbError('INVALID', `the cluster already has ${keys} keys: ${choice}`);

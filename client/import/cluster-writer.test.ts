@@ -1,4 +1,4 @@
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -44,20 +44,40 @@ describe('the writer of imports', () => {
         } else if (/^(SET|CONFIG|PING)$/.test(line)) socket.write('+OK\r\n');
       });
     });
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const { port } = server.address() as AddressInfo;
-    const node = { name: 'a', grpc: '127.0.0.1:1', resp: `127.0.0.1:${port}` };
-    const client = {
-      topology: () => ({ shards: [], nodes: [node] }) as unknown as Topology,
-      stats: async () => ({ anyPort: port }) as Awaited<ReturnType<Client['stats']>>,
-    };
-    const { signal } = new AbortController();
-    const options = { access: {}, timeoutMs: 10_000, signal, onRefusal: () => undefined };
-    await using writer = await ClusterWriter.open(client, options);
+    await using writer = await openWriter(server);
     const key = Buffer.from('key');
     await writer.write(0, key, [['SET', key, 'v'.repeat(compressionCheckBytes)]]);
     await writer.write(0, key, [['SET', key, 'v']]);
     await writer.settle();
     expect(questionsAtWrites).to.deep.equal([0, 3]);
   });
+
+  it('reports an unknown outcome as such', async () => {
+    await using server = createServer((socket) => {
+      const lines = createInterface(socket).on('error', () => undefined);
+      lines.on('line', (line) => {
+        if (/^(SET|FLUSHALL)$/.test(line)) socket.write('-UNKNOWN no leader\r\n');
+        else if (/^(CONFIG|PING)$/.test(line)) socket.write('+OK\r\n');
+      });
+    });
+    await using writer = await openWriter(server);
+    const flushed = await writer.deleteAllKeys().catch(({ reason }) => reason);
+    await writer.write(0, Buffer.from('key'), [['SET', 'key', 'v']]);
+    const written = await writer.settle().catch(({ reason }) => reason);
+    expect([flushed, written]).to.deep.equal(['OUTCOME_UNKNOWN', 'OUTCOME_UNKNOWN']);
+  });
 });
+
+/** Starts the server as the only node of a cluster. */
+async function openWriter(server: Server): Promise<ClusterWriter> {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  const node = { name: 'a', grpc: '127.0.0.1:1', resp: `127.0.0.1:${port}` };
+  const client = {
+    topology: () => ({ shards: [], nodes: [node] }) as unknown as Topology,
+    stats: async () => ({ anyPort: port }) as Awaited<ReturnType<Client['stats']>>,
+  };
+  const { signal } = new AbortController();
+  const options = { access: {}, timeoutMs: 10_000, signal, onRefusal: () => undefined };
+  return await ClusterWriter.open(client, options);
+}

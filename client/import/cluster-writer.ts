@@ -10,7 +10,7 @@ import { ReplyError } from '../redis/reply-parser.ts';
 import { delay } from '../retry-delay.ts';
 import { CompressionPace } from './compression-pace.ts';
 import { connectionsPerNode, databases, defaultValueBytesMax, nodesPollMs } from './limits.ts';
-import { refusalIn, refuseLongCommand } from './refused-commands.ts';
+import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
 
 interface WriterConnection {
   readonly address: RedisAddress;
@@ -188,7 +188,10 @@ export class ClusterWriter implements AsyncDisposable {
       return await connection.redis.call(...words);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      throw new RdbError('INVALID', `the cluster refuses ${words[0]}: ${error.message}`);
+      throw new RdbError(
+        reasonOfReply(error.message),
+        `the cluster refuses ${words[0]}: ${error.message}`,
+      );
     }
   }
 
@@ -202,13 +205,11 @@ export class ClusterWriter implements AsyncDisposable {
   }
 
   #fail(message: string): void {
-    this.#failure ??= new RdbError(reasonOf(message), `the cluster refuses the import: ${message}`);
+    this.#failure ??= new RdbError(
+      reasonOfReply(message),
+      `the cluster refuses the import: ${message}`,
+    );
   }
-}
-
-function reasonOf(reply: string): RdbError['reason'] {
-  if (reply.startsWith('OOM')) return 'OUT_OF_MEMORY';
-  return /^(CLUSTERDOWN|NOREPLICAS|TRYAGAIN|UNKNOWN) /.test(reply) ? 'UNAVAILABLE' : 'INVALID';
 }
 
 /** Nodes that have just started learn the addresses of all nodes a moment after the leaders. */

@@ -127,7 +127,7 @@ describe('rdb import of a file', function () {
     await redis.call('SET', 'kept', '1');
     await redis.call('SADD', 'set', 'old');
     const refused = await rdb(['import', '-'], [file62]);
-    expect(refused.err).to.contain('already has 2 keys');
+    expect(refused.err).to.contain('already has 2 keys').and.not.contain('changed keys');
     expect(refused.code).to.equal(exitCodes.failed);
     await rdb(['import', '-', '--replace'], [file62]);
     expect(sorted(await redis.call('SMEMBERS', 'set'))).to.deep.equal(['3', 'a', 'b']);
@@ -169,6 +169,7 @@ describe('rdb import of a file', function () {
   it('names the position of damage, and wrong arguments', async () => {
     const cut = await rdb(['import', '-', '--flush'], [file62.subarray(0, 60_000)]);
     expect(cut.err).to.match(/standard input is damaged at byte \d+: .* ends at byte 60000/);
+    expect(cut.err).to.contain('can already have changed keys');
     expect(cut.code).to.equal(exitCodes.failed);
     const text = await rdb(['import', join(folder, 'sample-data.ts'), '--flush']);
     expect(text.err).to.contain('this is no RDB file');

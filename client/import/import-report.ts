@@ -32,6 +32,8 @@ export interface SourceProgress {
 
 export class ImportReport {
   keys = 0;
+  /** The import can have written or deleted keys of the cluster. */
+  hasBegun = false;
   /** Keys that had expired before they were written. */
   expiredKeys = 0;
   readonly sources: SourceProgress[] = [];

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import type { Reply } from '../redis/reply-parser.ts';
+import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { ImportReport, wrongDatabase } from './import-report.ts';
 import { StreamWriter, type StreamWriterOptions } from './stream-writer.ts';
@@ -51,6 +51,17 @@ describe('commands of a live source', () => {
     }
     return sent;
   }
+
+  it('report an unknown outcome as such', async () => {
+    const cluster: StreamWriterOptions['cluster'] = {
+      isFull: false,
+      room: async () => undefined,
+      settled: async () => undefined,
+      send: (_, onReply) => onReply(new ReplyError('UNKNOWN no leader')),
+    };
+    const failure = await apply(0, [[100, 'SET a 1']], { cluster }).catch(({ reason }) => reason);
+    expect(failure).to.equal('OUTCOME_UNKNOWN');
+  });
 
   const commands = [
     [100, 'HINCRBY session visits 1'],

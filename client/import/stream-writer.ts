@@ -30,7 +30,7 @@ import {
   rememberedKeysMax,
   scannedKeys,
 } from './limits.ts';
-import { refusalIn, refuseLongCommand } from './refused-commands.ts';
+import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
 import { canSetExpiry, overwritesKeys, planExecution, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
 import { keysOf, readKeyAndOffset } from './source-keys.ts';
@@ -227,7 +227,7 @@ export class StreamWriter {
     if (reply instanceof RdbError) this.#failure ??= reply;
     else if (reply instanceof ReplyError) {
       this.#failure ??= new RdbError(
-        'INVALID',
+        reasonOfReply(reply.message),
         `the cluster refuses ${name} of the key "${key}", which the source has executed: ${reply.message}`,
       );
     }
