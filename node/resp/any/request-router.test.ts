@@ -48,10 +48,10 @@ const request: Omit<ClientRequest, 'writes' | 'onReplies'> = {
 };
 
 /** Returns the replies to a SET whose attempts have these outcomes. */
-async function replyAfter(outcomes: readonly ForwardedOutcome[]): Promise<string> {
+async function replyAfter(outcomes: readonly ForwardedOutcome[], last = ''): Promise<string> {
   const left = [...outcomes];
   const executor: Pick<RequestExecutor, 'execute'> = {
-    execute: (_, requester) => requester.onAnswer(left.shift() ?? 'executed', new Uint8Array(0)),
+    execute: (_, requester) => requester.onAnswer(left.shift() ?? 'executed', Buffer.from(last)),
   };
   const router = makeRouter({ executor: executor as RequestExecutor, network: undefined });
   const replies = await new Promise<Uint8Array>((resolve) => {
@@ -67,6 +67,18 @@ describe('a write that is sent to its leader several times', () => {
     expect(await replyAfter(['unknown', 'no-memory'])).to.match(/^-UNKNOWN /);
     expect(await replyAfter(['unknown', 'session-ended'])).to.match(/^-UNKNOWN /);
   });
+
+  for (const reason of ['NOREPLICAS too few', 'OOM full']) {
+    it(`gets ${reason} from its leader only if no earlier attempt can take effect`, async () => {
+      const others = '+OK\r\n$6\r\n-OOM x\r\n-WRONGTYPE no list\r\n';
+      const unknown = `-UNKNOWN an earlier attempt can still take effect: ${reason}\r\n`;
+      for (const start of ['-', '-EXECABORT Transaction discarded because of: ']) {
+        const replies = `${others}${start}${reason}\r\n:1\r\n`;
+        expect(await replyAfter(['not-executed'], replies)).to.equal(replies);
+        expect(await replyAfter(['unknown'], replies)).to.equal(`${others}${unknown}:1\r\n`);
+      }
+    });
+  }
 });
 
 describe('a write whose client has left', () => {

@@ -271,7 +271,7 @@ export class RequestRouter implements Forwarding {
     switch (outcome) {
       case 'executed':
         if (routed.isRedirected(replies)) this.#retry(routed);
-        else this.#acceptReplies(routed, replies);
+        else this.#acceptReplies(routed, routed.qualifyReplies(replies));
         return;
       case 'no-memory':
         this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : outOfMemory);

@@ -5,6 +5,7 @@ import type {
   ForwardedOutcome,
   ForwardedRequest,
 } from '../../replication/peers/forwarded-messages.ts';
+import { markRefusalsUnknown } from './partial-writes.ts';
 import { replyEnd } from './reply-end.ts';
 import {
   noRoomForReplies,
@@ -119,6 +120,14 @@ export class RoutedRequest implements ForwardedRequest, Requester {
       last = at;
     }
     return isRedirected && replies[last] === minus;
+  }
+
+  /**
+   * A refusal proves nothing about an attempt without an answer. Another replica can hold its
+   * entry, and commits it if it becomes the leader.
+   */
+  qualifyReplies(replies: Uint8Array): Uint8Array {
+    return this.mayBeExecuted && this.request.writes ? markRefusalsUnknown(replies) : replies;
   }
 
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void {
