@@ -172,7 +172,8 @@ class KeyScan {
   /** Goes to the next shard that exists. New shards have the highest numbers, so they come last. */
   #skipGap({ shards }: Topology): void {
     const next = shards.find(({ shard }) => shard >= (this.#lastShard ?? this.#shard))?.shard;
-    if (next === undefined) {
+    const isAtGap = this.#lastShard === undefined && next !== this.#shard;
+    if (next === undefined || (isAtGap && shards.length < this.#shardsTotal)) {
       throw new RdbError('NO_LEADER', 'a shard has split, and the new one is still unknown');
     }
     if (this.#lastShard !== undefined) return;
@@ -298,10 +299,10 @@ class KeyScan {
   }
 }
 
-/** The last shard of the range that begins at `first` and has one leader. */
+/** The last shard of the range that begins at `first` and has one leader. A gap ends it, because it can be an unknown shard. */
 function lastShardWithSameLeader({ shards }: Topology, first: number): number {
   const leader = findShard(shards, first)?.leader;
   const others = shards.filter(({ shard }) => shard > first);
-  const end = others.findIndex((one) => one.leader !== leader);
+  const end = others.findIndex((one, i) => one.leader !== leader || one.shard !== first + i + 1);
   return others[(end < 0 ? others.length : end) - 1]?.shard ?? first;
 }

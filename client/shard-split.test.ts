@@ -61,6 +61,27 @@ describe('a client, when a shard splits', () => {
     expect([...found].sort()).to.deep.equal([...keys].sort());
   });
 
+  for (const leader of [1, 2]) {
+    it(`does not skip an unknown shard before a known one at node ${leader}`, async () => {
+      cluster.split(firstSlot);
+      cluster.lead(cluster.split(3 * firstSlot), leader);
+      while (client.topology().shards.length < 3) await new Promise(setImmediate);
+      let after = '';
+      const found: string[] = [];
+      const scanUntilError = async (): Promise<void> => {
+        for await (const { key, token = '' } of client.scan({ timeoutMs: 500 })) {
+          found.push(key);
+          after = token;
+        }
+      };
+      expect(await scanUntilError().catch(String)).to.include('still unknown');
+      cluster.lead(2, 0);
+      while (client.topology().shards.length < 4) await new Promise(setImmediate);
+      for await (const { key } of client.scan({ after })) found.push(key);
+      expect(found).to.have.members(keys);
+    });
+  }
+
   for (const after of ['2..', '1.2.']) {
     it(`continues the scan of a client that already knew the new shard, at ${after}`, async () => {
       const shard = cluster.split(firstSlot);
