@@ -90,6 +90,7 @@ export class InputAllowance {
     const { readAheadInputShare, readAheadHeapShare, readAheadBudgetShare } = inputLimits;
     if (this.#bytes.heap > this.#bytesMax.heap * inputLimits.forwardingInputShare) return false;
     if (this.#bytes.arena > this.#bytesMax.arena * readAheadInputShare) return false;
+    // Input moves from the arena to the heap if the node fills up.
     if (this.#bytes.arena > this.#bytesMax.heap * readAheadHeapShare) return false;
     const { used, budget } = this.engine.memoryStatistics();
     return used < budget * readAheadBudgetShare;

@@ -107,13 +107,13 @@ export const inputLimits = {
   waitingInputShare: 2 / 3,
   /** A connection reads ahead up to this length. One more read must fit into the engine's input window. */
   readAheadBytesMax: 192 * kibibyte,
-  /** Only a chunk of this length begins that. Shorter: ordinary clients pay for the checks of memory. */
+  /** A read-ahead begins only behind commands of this total length. Shorter: ordinary clients pay for the checks of memory. */
   readAheadChunkBytesMin: 2 * kibibyte,
-  /** It ends when input has this part of its room in the arena. Larger: the last reads of many connections find none. */
+  /** A read-ahead ends when input has this part of its room in the arena. Larger: the last reads of many connections find none. */
   readAheadInputShare: 1 / 16,
   /** That input must also fit into this part of the heap, where it moves if the node fills up. Larger: connections end then. */
   readAheadHeapShare: 1 / 4,
-  /** It also ends at this part of the data budget. Larger: its buffers make a node refuse writes or evict keys. */
+  /** A read-ahead also ends at this part of the data budget. Larger: its buffers make a node refuse writes or evict keys. */
   readAheadBudgetShare: 3 / 4,
 } as const;
 

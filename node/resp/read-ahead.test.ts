@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { engineLimits } from '../engine/limits.ts';
 import { runCommand } from '../server/testing/expect-replies.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
@@ -114,5 +115,11 @@ describe('many pipelines that are read ahead', () => {
   it('keep their connections if the node fills up meanwhile', async () => {
     const steps = [[set], [set, select, ...Array(130).fill(set)]];
     await expectAllServed({ clients: 12, steps, fillsUp: true });
+  });
+});
+
+describe('the longest read-ahead', () => {
+  it('fits into the input window of the engine, so that it can also run from the heap', () => {
+    expect(readAheadBytesMax + limits.inputBytes).to.be.at.most(engineLimits.inputWindowBytes);
   });
 });
