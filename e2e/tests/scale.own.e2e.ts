@@ -4,6 +4,7 @@ import { describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { msBetween, type Operation } from '../history/operation.ts';
 import { nodePods, waitUntilStable } from '../support/demo.ts';
+import { testEnvironment } from '../support/environment.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
 import { kubectl } from '../support/kubectl.ts';
@@ -24,8 +25,14 @@ const changeSeconds = 180;
  * others, and their first replies took up to 2.7 s.
  */
 const patience = { attemptMs: 10_000, operationMs: 15_000 };
+/**
+ * Each node gets about a fifth of a processor here, and a new one still compiles its code. On a slow
+ * machine it pauses for over a second. With the usual promise, its followers then rightly replace it.
+ */
+const failover = { promiseMilliseconds: 4 * testEnvironment().promiseMs };
 /** Number of operations whose times are printed. They show whether one shard or one protocol was slow. */
 const slowestShown = 6;
+const logLinesShown = 30;
 
 describe('a cluster that changes its size', function changingSize() {
   this.timeout((2 * changeSeconds + 180) * 1000);
@@ -62,7 +69,7 @@ async function playWithoutFailure(
   cluster: FaultCluster,
   change: (play: FaultScenario) => Promise<void>,
 ): Promise<void> {
-  await makeFaultCluster(cluster);
+  await makeFaultCluster(cluster, { failover });
   const { history } = await FaultScenario.play(title, cluster, change, { patience });
   const describeOperation = (operation: Operation) => {
     const { process, kind, error = 'ok', startNs } = operation;
@@ -74,8 +81,18 @@ async function playWithoutFailure(
   const slowest = history.toSorted((a, b) => durationMs(b) - durationMs(a)).slice(0, slowestShown);
   for (const one of slowest) process.stdout.write(`      slowest: ${describeOperation(one)}\n`);
   const failures = history.filter(({ outcome }) => outcome !== 'ok');
-  expect(failures.map(describeOperation)).to.deep.equal([]);
+  expect(failures.map(describeOperation), await readCampaignsAndPauses(cluster)).to.deep.equal([]);
   await kubectl('delete', 'rdb', '-n', namespace, cluster.name, '--timeout=60s');
+}
+
+/** Returns the log lines that distinguish a busy machine from a faulty hand-over. */
+async function readCampaignsAndPauses({ name }: FaultCluster): Promise<string> {
+  const logs = await kubectl('logs', '-n', namespace, '-l', `rdb.dev/cluster=${name}`, '--tail=-1');
+  return logs
+    .split('\n')
+    .filter((line) => /"Campaign"|"pauseMs"/.test(line))
+    .slice(-logLinesShown)
+    .join('\n');
 }
 
 function durationMs({ startNs, endNs }: Operation): number {
