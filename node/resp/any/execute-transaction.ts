@@ -186,7 +186,7 @@ class SlotTransactions {
     const replies = splitReplies(all);
     const last = replies.at(-1) ?? notServed;
     const isExecuted = last[0] === star;
-    this.#mayBeExecuted ||= isExecuted || isUnknown(last);
+    this.#mayBeExecuted ||= isExecuted || replies.some(isUnknown);
     const isTooLong = this.#heldBytes + all.length > forwardingLimits.anyRepliesBytes;
     if (isExecuted && isTooLong && router.isCrowded) {
       // These replies would wait for others, which could then wait for room.

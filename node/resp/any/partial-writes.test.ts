@@ -54,6 +54,14 @@ describe('a write that runs in parts', () => {
     );
   });
 
+  it('does not hide the unknown outcome of a slot whose repetition failed before EXEC', async () => {
+    const aborted = 'EXECABORT Transaction discarded because of previous errors.';
+    const errors = { a: refused, b: `${unknown}\r\n-${aborted}` };
+    expect(await replyTo(errors, 'MULTI', 'INCR a', 'INCR b', 'EXEC')).to.equal(
+      `Error: ${refused},Error: ${unknown}`,
+    );
+  });
+
   it('does not report a discarded transaction if another slot was executed', async () => {
     const errors = { b: 'EXECABORT Transaction discarded because of: OOM full' };
     const reply = await replyTo(errors, 'MULTI', 'INCR a', 'INCR b', 'EXEC');
