@@ -109,6 +109,12 @@ describe('configuration directory', () => {
     }
   });
 
+  it('does not show a password that was put into the list of users', () => {
+    const users = JSON.stringify([{ name: 'app', access: 'Admin', password: 's3cret' }]);
+    const { rejected } = reloadSettings(current, sources, new Map([['RDB_USERS', users]]));
+    expect(rejected[0]).to.contain('not "password"').and.not.to.contain('s3cret');
+  });
+
   it('notices a changed ConfigMap', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'rdb-config-'));
     mount(directory, 1, { RDB_LOG_LEVEL: 'info\n' });

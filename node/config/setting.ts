@@ -131,7 +131,8 @@ export function flag(options: Common & { readonly fallback: boolean }): Setting<
 
 /** Formats a value for an error message. Does not reveal secrets. */
 export function showText({ secret }: Pick<Setting<unknown>, 'secret'>, raw: string): string {
-  return secret
+  // A list of users can contain passwords by mistake.
+  return secret || /password/i.test(raw)
     ? `not valid (${raw.length} characters, not shown)`
     : JSON.stringify(raw.slice(0, 100));
 }

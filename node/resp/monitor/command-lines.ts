@@ -83,14 +83,23 @@ function shownWords(): string[] | undefined {
 }
 
 const noSecrets: ReadonlySet<number> = new Set();
+/** From this position on, each argument can be a password. That includes subcommands that only Redis has. */
+const firstSecrets: ReadonlyMap<string, number> = new Map([
+  ['AUTH', 1],
+  ['ACL', 2],
+  ['SENTINEL', 2],
+]);
 
-/** Returns the positions of the names and passwords that Redis hides. */
+/** Returns the positions of user names and passwords. */
 function secretPositions(name: string): ReadonlySet<number> {
   const { count } = reader;
-  if (name === 'AUTH') return new Set(Array.from({ length: count - 1 }, (_, index) => index + 1));
+  const first = firstSecrets.get(name);
+  if (first !== undefined) {
+    return new Set(Array.from({ length: count - first }, (_, index) => first + index));
+  }
   if (name !== 'HELLO') return noSecrets;
   const positions = new Set<number>();
-  for (let index = 2; index < count; index++) {
+  for (let index = 1; index < count; index++) {
     const option = word(reader.argument(index));
     if (option === 'AUTH') positions.add(++index).add(++index);
     if (option === 'SETNAME') index++;

@@ -66,6 +66,21 @@ describe('MONITOR', () => {
       }
     }));
 
+  for (const command of [
+    'ACL SETUSER x >s3cret',
+    'HELLO AUTH admin s3cret',
+    'SENTINEL SET m auth-pass s3cret',
+    'SENTINEL CONFIG SET sentinel-pass s3cret',
+  ]) {
+    it(`hides the password of the refused command ${command}`, () =>
+      withClient(async (client, { port }) => {
+        await using monitor = await RawClient.connect(port);
+        await monitor.expect(['MONITOR'], '+OK\r\n');
+        await runCommand(client, ...command.split(' '));
+        expect(await readShown(monitor, client)).not.to.include('s3cret');
+      }));
+  }
+
   it('shows pipelines of the clients of all threads, and inline commands', () =>
     withClient(
       async (_, { port }) => {
