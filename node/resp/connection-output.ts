@@ -3,7 +3,6 @@
  * the first ones wait for their commit. Also tracks whether the client reads its replies.
  */
 import type { Outcome } from '../replication/batches.ts';
-import type { ByteSocket } from '../sockets/byte-socket.ts';
 import { compactLastChunk, copyChunks } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
 import { HeldReply } from './any/held-reply.ts';
@@ -18,6 +17,7 @@ import type { Subscriber } from './pubsub/subscriptions.ts';
 import { RedirectRewriter } from './redirect-rewriter.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { Reply } from './resp-reply.ts';
+import type { SpoolingSocket } from './spooling-socket.ts';
 
 const lineEnd = Buffer.from('\r\n');
 
@@ -29,7 +29,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
   readonly isDirect: boolean;
 
   readonly #context: ConnectionContext;
-  readonly #socket: ByteSocket;
+  readonly #socket: SpoolingSocket;
   /** Only for clients outside of Kubernetes that get redirects. */
   readonly #redirects: RedirectRewriter | undefined;
   /** Bytes of the replies that wait for their commit. */
@@ -54,7 +54,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
 
   constructor(
     context: ConnectionContext,
-    socket: ByteSocket,
+    socket: SpoolingSocket,
     { client, isDirect }: Pick<Subscriber, 'client' | 'isDirect'>,
   ) {
     this.#context = context;
@@ -299,6 +299,10 @@ export class ConnectionOutput implements Recipient, Subscriber {
     this.#chokedSinceMs = this.#context.clock.monotonicMs();
     // Its place among the slow clients follows from this time.
     this.#context.unsent.delete(this);
+  }
+
+  spoolInput(): void {
+    if (this.client.user.isLoggedIn) this.#socket.spoolInput(this.#context.spools);
   }
 
   /** The kernel has accepted everything that was written. */

@@ -115,6 +115,22 @@ export const inputLimits = {
   readAheadHeapShare: 1 / 4,
   /** A read-ahead also ends at this part of the data budget. Larger: its buffers make a node refuse writes or evict keys. */
   readAheadBudgetShare: 3 / 4,
+  /** Input is spooled after its client has read no reply for this time. Shorter: clients that do read take memory. */
+  spoolAfterMs: 100,
+  /** With its header, a block fits into 256 KiB. Larger: each slow reader takes more memory. */
+  spoolBlockBytes: 255 * kibibyte,
+  /** A spool reads only while it has this much room. A stream can join a whole read with shorter ones. */
+  spoolReadBytes: 128 * kibibyte,
+  /** Spools get this part of the free data budget. Larger: the writes of a pipeline find no memory. */
+  spoolFreeShare: 1 / 2,
+  /** They get at least this share of the budget, because a cache is always full. Larger: it evicts more keys. */
+  spoolShareMin: 1 / 16,
+  /** They get at most this share. Larger: clients that read nothing take more memory from data. */
+  spoolShareMax: 1 / 4,
+  /** How far they can exceed the budget. Larger: they take the whole reserve for the input of other clients. */
+  spoolReserveShare: 1 / 64,
+  /** Only the oldest spool of a thread grows beyond this part of the room. Larger: it can't end. */
+  laterSpoolsShare: 1 / 2,
 } as const;
 
 assertRelation(

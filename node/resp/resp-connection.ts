@@ -8,16 +8,15 @@
  * | a command that waits for its shard | `parked-command.ts` |
  * | replies, slow readers, writes that wait for their commit | `connection-output.ts` |
  * | bytes of incomplete and waiting commands | `held-input.ts`, `deferred-input.ts`, `roomless-input.ts` |
- * | long pipelines | `read-ahead.ts` |
+ * | long pipelines | `read-ahead.ts`, `spooling-socket.ts` |
  * | clients that send a command too slowly | `slow-senders.ts` |
  */
 
 import type { Socket } from 'node:net';
 import type { Outcome } from '../replication/batches.ts';
-import type { ByteSocket, SocketListener } from '../sockets/byte-socket.ts';
+import type { SocketListener } from '../sockets/byte-socket.ts';
 import { openSocket } from '../sockets/open-socket.ts';
 import { type ProbedHandle, probeForBreak } from '../sockets/private-handle.ts';
-import { StreamSocket } from '../sockets/stream-socket.ts';
 import { AnyRunner } from './any/any-runner.ts';
 import type { RequestRouter } from './any/request-router.ts';
 import type { Client } from './client-state.ts';
@@ -35,6 +34,7 @@ import { ReadAhead } from './read-ahead.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { RoomlessInput } from './roomless-input.ts';
 import type { IncompleteCommand, Sender } from './slow-senders.ts';
+import { SpoolingSocket } from './spooling-socket.ts';
 
 /** A new connection. */
 export interface Accepted {
@@ -53,7 +53,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   taken = false;
 
   readonly #context: ConnectionContext;
-  readonly #socket: ByteSocket;
+  readonly #socket: SpoolingSocket;
   readonly #tcp: ProbedHandle;
   /** The engine's state of this connection. `closed` frees it. */
   readonly #handle: number;
@@ -87,7 +87,9 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.client = client;
     this.#held = new HeldInput(context.allowance, () => !this.runs && !this.#roomless.hasCommand);
     this.#deferred = new DeferredInput(context.allowance);
-    this.#socket = openSocket(socket, this, context.sockets, context.received.buffer);
+    this.#socket = new SpoolingSocket(this, (listener) =>
+      openSocket(socket, listener, context.sockets, context.received.buffer),
+    );
     const output = new ConnectionOutput(context, this.#socket, { client, isDirect: !router });
     this.#output = output;
     const runner = { context, handle, client, output, owner: this };
@@ -150,7 +152,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     const { clock, intake, statistics } = this.#context;
     if (this.#closingSinceMs !== 0 && !this.client.user.isLoggedIn) {
       // Each read of a stream leaves garbage. The stranger can still get its replies until the time for closing ends.
-      if (this.#socket instanceof StreamSocket) this.#socket.pause();
+      if (this.#socket.isStream) this.#socket.pause();
     }
     if (this.#closingSinceMs !== 0 || this.#isOverloaded) return;
     statistics.addInputBytes(chunk.length);

@@ -22,6 +22,7 @@ import type { Caller } from './commands/command.ts';
 import type { CalledCommand } from './dispatch.ts';
 import type { InfoBaseline } from './info-counters.ts';
 import type { InputAllowance } from './input-allowance.ts';
+import type { SpoolMemory } from './input-spool.ts';
 import type { Intake } from './intake.ts';
 import type { KeyspaceNotifications } from './notifications/keyspace-notifications.ts';
 import type { Outbox } from './outbox.ts';
@@ -72,6 +73,7 @@ export interface ConnectionContext {
   readonly endsBatches: boolean;
   readonly sockets: SocketKind;
   readonly allowance: InputAllowance;
+  readonly spools: SpoolMemory;
   readonly forwardingRoom: ForwardingRoom;
   readonly roomReserve: RoomReserve;
   /** Length of the longest accepted command, in bytes. */

@@ -19,7 +19,9 @@ import { Client } from './client-state.ts';
 import { answerQuestion } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
 import { InputAllowance } from './input-allowance.ts';
+import { SpoolMemory } from './input-spool.ts';
 import { Intake } from './intake.ts';
+import { inputLimits } from './limits.ts';
 import { EventTypesSharing } from './notifications/event-types-sharing.ts';
 import type { EventTypesChange } from './notifications/shared-event-types.ts';
 import { Outbox } from './outbox.ts';
@@ -124,6 +126,7 @@ export class RespServer {
       endsBatches: options.endsBatches ?? false,
       sockets: options.sockets ?? 'fastest',
       allowance,
+      spools: new SpoolMemory({ engine, statistics, totals: services.statistics }),
       forwardingRoom: new ForwardingRoom({ allowance, clock, time }),
       roomReserve: new RoomReserve({ allowance, clock, time }),
       commandBytesMax: engine.arena.options.valueBytesMax + serverLimits.commandOverheadBytes,
@@ -429,6 +432,8 @@ export class RespServer {
     const observedMs = Math.min(nowMs, this.#tickDueMs);
     this.#tickDueMs = nowMs + this.#times.tickMs;
     this.#unsent.cutOffLate(observedMs - this.#times.slowConsumerMs);
+    this.#context.spools.cutOffExcess(observedMs, this.#times.slowConsumerMs);
+    this.#unsent.spoolInput(observedMs - inputLimits.spoolAfterMs);
     if (this.#context.forwardingRoom.hasWaiters && this.#router?.lacksReplyRoom) {
       // Commands keep the forwarding room while they wait for other clients to read.
       this.#unsent.freeReplyRoom(observedMs - forwardingLimits.blockingReaderMs);

@@ -13,6 +13,8 @@ export interface SlowReader {
   readonly holdsReplyRoom: boolean;
   /** Whether its reply keeps a buffer or values in the arena. */
   readonly holdsArena: boolean;
+  /** Lets the client send the rest of its pipeline. */
+  spoolInput(): void;
   /** Drops the connection and its replies. */
   destroy(): void;
 }
@@ -74,6 +76,13 @@ export class UnsentReplies {
   cutOffLate(sinceMs: number): void {
     for (const reader of this.#readers.keys()) {
       if (reader.chokedSinceMs < sinceMs) this.cutOff(reader);
+    }
+  }
+
+  /** Spools the input of clients that have read nothing since `sinceMs`. */
+  spoolInput(sinceMs: number): void {
+    for (const reader of this.#readers.keys()) {
+      if (reader.chokedSinceMs < sinceMs) reader.spoolInput();
     }
   }
 

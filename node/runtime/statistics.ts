@@ -29,6 +29,7 @@ export const counterNames = [
   'parkTimeouts',
   'heldLocalBytes',
   'heldArenaBytes',
+  'spooledBytes',
   'unsentBytes',
   'callBytes',
   'usedPeakBytes',

@@ -1,0 +1,148 @@
+/** Received bytes that wait in blocks of the arena (`spooling-socket.ts`), and the bounds of these blocks. */
+import type { Engine } from '../engine/types.ts';
+import type { ProcessStatistics, ThreadStatistics } from '../runtime/statistics.ts';
+import type { ByteSocket } from '../sockets/byte-socket.ts';
+import { inputLimits } from './limits.ts';
+
+const { spoolBlockBytes } = inputLimits;
+
+export interface SpoolMemoryOptions {
+  readonly engine: Engine;
+  readonly statistics: ThreadStatistics;
+  /** The counters of all threads. */
+  readonly totals: Pick<ProcessStatistics, 'sum'>;
+}
+
+/** Allocates the blocks of a thread's spools. All threads share one bound. */
+export class SpoolMemory {
+  readonly #options: SpoolMemoryOptions;
+  /** The number of blocks of each spool, oldest spool first. */
+  readonly #blocks = new Map<InputSpool, number>();
+  /** When the spools were last within their room, monotonic milliseconds. */
+  #fittedMs = 0;
+
+  constructor(options: SpoolMemoryOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if a bound is reached. */
+  allocateBlock(spool: InputSpool): Uint8Array | undefined {
+    const { engine, statistics } = this.#options;
+    const address = this.#hasRoom(spool) ? engine.allocateBuffer(spoolBlockBytes) : 0;
+    if (address === 0) return undefined;
+    this.#blocks.set(spool, (this.#blocks.get(spool) ?? 0) + 1);
+    statistics.add('spooledBytes', spoolBlockBytes);
+    return engine.view(address, spoolBlockBytes);
+  }
+
+  freeBlock(spool: InputSpool, block: Uint8Array): void {
+    const { engine, statistics } = this.#options;
+    engine.freeBuffer(block.byteOffset);
+    statistics.add('spooledBytes', -spoolBlockBytes);
+    const count = this.#blocks.get(spool) ?? 0;
+    if (count > 1) this.#blocks.set(spool, count - 1);
+    else this.#blocks.delete(spool);
+  }
+
+  /**
+   * The room shrinks when data grows, and a spool behind BLPOP can stay for ever. Disconnects the client of the
+   * largest spool if all have exceeded the room for `patienceMs`. Called at every tick.
+   */
+  cutOffExcess(nowMs: number, patienceMs: number): void {
+    if (this.#blocks.size === 0 || this.#spooledBytes <= this.#roomBytes) this.#fittedMs = nowMs;
+    if (nowMs - this.#fittedMs <= patienceMs) return;
+    const [largest] = this.#blocks.entries().reduce((a, b) => (a[1] < b[1] ? b : a));
+    this.#options.statistics.add('slowConsumers', 1);
+    largest.owner.destroy();
+  }
+
+  #hasRoom(spool: InputSpool): boolean {
+    const { used, budget } = this.#options.engine.memoryStatistics();
+    if (used + spoolBlockBytes > budget * (1 + inputLimits.spoolReserveShare)) return false;
+    // The beginnings of many pipelines must not fill the room, because then none of them could end.
+    const [oldest = spool] = this.#blocks.keys();
+    const share = oldest === spool ? 1 : inputLimits.laterSpoolsShare;
+    return this.#spooledBytes + spoolBlockBytes <= this.#roomBytes * share;
+  }
+
+  get #spooledBytes(): number {
+    return this.#options.totals.sum('spooledBytes');
+  }
+
+  get #roomBytes(): number {
+    const { spoolShareMin, spoolShareMax, spoolFreeShare } = inputLimits;
+    const { used, budget } = this.#options.engine.memoryStatistics();
+    const bytes = (budget - used + this.#spooledBytes) * spoolFreeShare;
+    return Math.min(budget * spoolShareMax, Math.max(budget * spoolShareMin, bytes));
+  }
+}
+
+/** A queue of bytes. */
+export class InputSpool {
+  readonly owner: Pick<ByteSocket, 'destroy'>;
+  readonly #memory: SpoolMemory;
+  readonly #blocks: Uint8Array[] = [];
+  /** The range of the bytes, counted from the beginning of the first block. */
+  #start = 0;
+  #end = 0;
+
+  constructor(memory: SpoolMemory, owner: InputSpool['owner']) {
+    this.owner = owner;
+    this.#memory = memory;
+  }
+
+  get length(): number {
+    return this.#end - this.#start;
+  }
+
+  /** Makes room for this many more bytes. Returns false if a bound is reached. */
+  reserveBytes(bytes: number): boolean {
+    while (this.#end + bytes > this.#blocks.length * spoolBlockBytes) {
+      const block = this.#memory.allocateBlock(this);
+      if (block === undefined) return false;
+      this.#blocks.push(block);
+    }
+    return true;
+  }
+
+  /** Copies the chunk. Returns false if there is no room. */
+  appendChunk(chunk: Uint8Array): boolean {
+    if (!this.reserveBytes(chunk.length)) return false;
+    for (let at = 0; at < chunk.length; ) {
+      const room = this.#viewBlock(this.#end, chunk.length - at);
+      room.set(chunk.subarray(at, at + room.length));
+      at += room.length;
+      this.#end += room.length;
+    }
+    return true;
+  }
+
+  /** Removes the first bytes and passes them to `receive`. They are valid only during that call. */
+  removeChunk(bytesMax: number, receive: (chunk: Uint8Array) => void): void {
+    const chunk = this.#viewBlock(this.#start, Math.min(bytesMax, this.length));
+    this.#start += chunk.length;
+    receive(chunk);
+    if (this.#start < spoolBlockBytes) return;
+    this.#freeBlocks(1);
+    this.#start = 0;
+    this.#end -= spoolBlockBytes;
+  }
+
+  free(): void {
+    this.#freeBlocks(this.#blocks.length);
+    this.#start = 0;
+    this.#end = 0;
+  }
+
+  #freeBlocks(count: number): void {
+    for (const block of this.#blocks.splice(0, count)) this.#memory.freeBlock(this, block);
+  }
+
+  /** Returns the bytes from a position on, at most to the end of their block. */
+  #viewBlock(position: number, bytesMax: number): Uint8Array {
+    const block = this.#blocks[Math.floor(position / spoolBlockBytes)];
+    if (block === undefined) throw new Error(`the spool has no block for byte ${position}`);
+    const offset = position % spoolBlockBytes;
+    return block.subarray(offset, offset + bytesMax);
+  }
+}
