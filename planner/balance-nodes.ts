@@ -31,10 +31,11 @@ class BalanceSearch {
   readonly #board: Board;
   readonly #maySwap: boolean;
   /** Those with the least data first, because they are the best targets. */
-  #nodes: readonly BoardNode[];
+  readonly #nodes: BoardNode[];
   /** The search changes the sums of single nodes, but not their mean. */
   readonly #mean: Usage;
   #wanted: Wanted = { size: false, load: false };
+  /** Includes the moves that the search skips because they can't help. */
   #comparisons = 0;
   #best: Change | undefined;
   #bestValue = -Infinity;
@@ -48,7 +49,7 @@ class BalanceSearch {
       size: this.#nodes.reduce((sum, { size }) => sum + size, 0) / count,
       load: this.#nodes.reduce((sum, { load }) => sum + load, 0) / count,
     };
-    this.#sortNodes();
+    this.#nodes.sort(compareNodes);
   }
 
   nodesBySize(): readonly BoardNode[] {
@@ -82,7 +83,7 @@ class BalanceSearch {
 
   #compareLeaders(node: BoardNode, isBusy: boolean): void {
     for (const shard of node.copies) {
-      const [leader] = shard.holders;
+      const leader = shard.holders[0];
       if (leader === undefined || isBusy !== (leader === node)) continue;
       if (!shard.mayMove || !leader.isServing) continue;
       for (const to of isBusy ? shard.holders : [node]) {
@@ -98,29 +99,54 @@ class BalanceSearch {
 
   #compareMovesFrom(from: BoardNode): void {
     for (const shard of from.copies) {
+      const moved = { size: shard.size, load: loadOn(shard, from) };
+      const canShareLoad = this.#canShareLoad(shard, from);
       let options = 0;
+      let compared = this.#nodes.length;
       for (const to of this.#nodes) {
+        if (!this.#canHelp(from, to, moved)) {
+          if (canShareLoad) continue;
+          // The later nodes have even more data.
+          break;
+        }
         if (this.#compareMove(shard, from, to)) options += 1;
-        if (options >= limits.optionsOfCopy) break;
+        if (options < limits.optionsOfCopy) continue;
+        compared = this.#nodes.indexOf(to) + 1;
+        break;
       }
+      this.#comparisons += compared;
     }
   }
 
   /** Only nodes above the mean give. To even out the others would be useless work. */
   #compareMovesTo(to: BoardNode): void {
     for (const from of this.#nodes.slice(-limits.partnersOfNode)) {
-      const { size, load } = this.#usageOf(from);
-      if (!(this.#wanted.size && size > 1) && !(this.#wanted.load && load > 1)) continue;
-      for (const shard of from.copies) this.#compareMove(shard, from, to);
+      const givesSize = this.#wanted.size && from.size > this.#mean.size;
+      const givesLoad = this.#wanted.load && from.load > this.#mean.load;
+      if (!givesSize && !givesLoad) continue;
+      this.#comparisons += from.copies.length;
+      for (const shard of from.copies) {
+        const moved = { size: shard.size, load: loadOn(shard, from) };
+        if (this.#canHelp(from, to, moved)) this.#compareMove(shard, from, to);
+      }
     }
   }
 
   /** For nodes whose shards are too large to move one of them alone. */
   #compareSwaps(from: BoardNode): void {
     if (!this.#maySwap || this.#board.copiesLeft < 2) return;
+    const useful = from.copies.filter(
+      (shard) => this.#wanted.size || this.#canShareLoad(shard, from),
+    );
     for (const to of this.#nodes.slice(0, limits.partnersOfNode)) {
-      for (const shard of from.copies) {
-        for (const back of to.copies) this.#compareSwap({ shard, from, to, back });
+      this.#comparisons += from.copies.length * to.copies.length;
+      for (const shard of useful) {
+        for (const back of to.copies) {
+          const size = shard.size - back.size;
+          const load = loadOn(shard, from) - loadOn(back, to);
+          if (!this.#canHelp(from, to, { size, load })) continue;
+          this.#compareSwap({ shard, from, to, back }, { size, load });
+        }
       }
     }
   }
@@ -128,8 +154,7 @@ class BalanceSearch {
   /** Returns false if the move is impossible or useless. */
   #compareMove(shard: BoardShard, from: BoardNode, to: BoardNode): boolean {
     const { size } = shard;
-    const load = shard.holders[0] === from ? shard.load : 0;
-    if (!this.#canHelp(from, to, { size, load })) return false;
+    const load = loadOn(shard, from);
     const copied = shard.spare.includes(to) ? 0 : size;
     if (copied > 0 && this.#board.copiesLeft < 1) return false;
     const value = this.#valueOf({ from, to, size, load, copied });
@@ -141,12 +166,8 @@ class BalanceSearch {
     return true;
   }
 
-  #compareSwap(change: Required<Change>): void {
+  #compareSwap(change: Required<Change>, { size, load }: Usage): void {
     const { shard, from, to, back } = change;
-    const size = shard.size - back.size;
-    const load =
-      (shard.holders[0] === from ? shard.load : 0) - (back.holders[0] === to ? back.load : 0);
-    if (!this.#canHelp(from, to, { size, load })) return;
     const value = this.#valueOf({ from, to, size, load, copied: shard.size + back.size });
     if (value <= this.#bestValue) return;
     if (!this.#canMove(shard, from, to) || !this.#canMove(back, to, from)) return;
@@ -155,9 +176,14 @@ class BalanceSearch {
     this.#bestValue = value;
   }
 
+  /** A shard with all the load of its node would make any other node at least as busy. */
+  #canShareLoad(shard: BoardShard, from: BoardNode): boolean {
+    const load = loadOn(shard, from);
+    return this.#wanted.load && load > 0 && load < from.load;
+  }
+
   /** A quick check, because most pairs of nodes fail it. */
   #canHelp(from: BoardNode, to: BoardNode, { size, load }: Usage): boolean {
-    this.#comparisons += 1;
     return (
       (this.#wanted.size && size > 0 && to.size + size < from.size) ||
       (this.#wanted.load && load > 0 && to.load + load < from.load)
@@ -191,18 +217,36 @@ class BalanceSearch {
       this.#board.move(back, to, from);
       this.#board.recordChange(back, 'Balance');
     }
-    this.#sortNodes();
+    reorderNodes(this.#nodes, [from, to]);
     return true;
-  }
-
-  #sortNodes(): void {
-    this.#nodes = this.#nodes.toSorted(
-      (left, right) => left.size - right.size || left.load - right.load || left.index - right.index,
-    );
   }
 
   #usageOf({ size, load }: BoardNode): Usage {
     return { size: size / this.#mean.size, load: load / this.#mean.load };
+  }
+}
+
+/** Only the leader has the load of a shard. */
+function loadOn(shard: BoardShard, node: BoardNode): number {
+  return shard.holders[0] === node ? shard.load : 0;
+}
+
+function compareNodes(left: BoardNode, right: BoardNode): number {
+  return left.size - right.size || left.load - right.load || left.index - right.index;
+}
+
+/** Restores the order after some nodes have changed. That is much faster than sorting all nodes. */
+function reorderNodes(nodes: BoardNode[], changed: readonly BoardNode[]): void {
+  for (const node of changed) nodes.splice(nodes.indexOf(node), 1);
+  for (const node of changed) {
+    let low = 0;
+    let high = nodes.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (compareNodes(nodes[middle] ?? node, node) < 0) low = middle + 1;
+      else high = middle;
+    }
+    nodes.splice(low, 0, node);
   }
 }
 

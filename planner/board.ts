@@ -13,7 +13,7 @@ export interface BoardNode {
   readonly capacityBytes: number;
   /** Bytes that moves can fill, except those that relieve a full node. */
   readonly room: number;
-  readonly copies: Set<BoardShard>;
+  readonly copies: BoardShard[];
   /** Bytes of all copies. */
   bytes: number;
   /** Like `bytes`, but of padded amounts (`paddedAmounts`). */
@@ -101,7 +101,7 @@ export class Board {
     countLeader(shard, -1);
     shard.holders[shard.holders.indexOf(from)] = to;
     countLeader(shard, 1);
-    from.copies.delete(shard);
+    from.copies.splice(from.copies.indexOf(shard), 1);
     from.bytes -= shard.bytes;
     from.size -= shard.size;
     addCopy(shard, to);
@@ -141,7 +141,7 @@ export function hasRoom({ bytes }: Pick<BoardShard, 'bytes'>, node: BoardNode): 
 }
 
 function addCopy(shard: BoardShard, node: BoardNode): void {
-  node.copies.add(shard);
+  node.copies.push(shard);
   node.bytes += shard.bytes;
   node.size += shard.size;
 }
@@ -163,7 +163,7 @@ function boardNode(node: PlannerNode, index: number): BoardNode {
     isServing: state === 'Serving',
     capacityBytes,
     room: (capacityBytes * limits.fullPercentMax) / 100,
-    copies: new Set(),
+    copies: [],
     bytes: 0,
     size: 0,
     load: 0,

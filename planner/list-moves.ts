@@ -1,13 +1,20 @@
 /** Lists the differences between the current assignments and a plan. */
 import type { Board, BoardShard } from './board.ts';
-import type { MoveReason, PlannedMove, PlannerInput, PlannerShard } from './placement.ts';
+import type {
+  MoveReason,
+  PlannedMove,
+  PlannerInput,
+  PlannerNode,
+  PlannerShard,
+} from './placement.ts';
 
 /**
  * Necessary moves come first, and of those the ones of the highest ordinal: this node leaves first.
  * New shards have no moves, because they have no data.
  */
 export function listMoves(input: PlannerInput, board: Board): PlannedMove[] {
-  const used = usedBytes(input);
+  const nodeOf = new Map(input.nodes.map((node) => [node.name, node]));
+  const cluster = { nodeOf, used: usedBytes(input), spread: input.spread };
   const ordinalOf = new Map(input.nodes.map(({ name }, ordinal) => [name, ordinal]));
   const rank = ({ isNecessary, reason, from = '' }: PlannedMove): number => {
     if (!isNecessary) return 1;
@@ -18,17 +25,19 @@ export function listMoves(input: PlannerInput, board: Board): PlannedMove[] {
     .flatMap((planned) => {
       const shard = input.shards[planned.index];
       const isNew = shard === undefined || shard.assignment.length === 0;
-      return isNew ? [] : movesOf(input, shard, planned, used);
+      return isNew ? [] : movesOf(cluster, shard, planned);
     })
     .toSorted((left, right) => rank(left) - rank(right) || 0);
 }
 
-function movesOf(
-  input: PlannerInput,
-  shard: PlannerShard,
-  planned: BoardShard,
-  used: ReadonlyMap<string, number>,
-): PlannedMove[] {
+interface Cluster {
+  readonly nodeOf: ReadonlyMap<string, PlannerNode>;
+  /** Bytes of each node. */
+  readonly used: ReadonlyMap<string, number>;
+  readonly spread: PlannerInput['spread'];
+}
+
+function movesOf(cluster: Cluster, shard: PlannerShard, planned: BoardShard): PlannedMove[] {
   const { assignment, leader, inSync, bytes } = shard;
   const names = planned.holders.map(({ name }) => name);
   const removed = assignment.filter((name) => !names.includes(name));
@@ -41,10 +50,14 @@ function movesOf(
     const from = removed[index];
     const hasBegun = assignment.includes(node.name);
     const room = planned.change?.reason === 'NodeFull' ? node.capacityBytes : node.room;
-    const free = room - (used.get(node.name) ?? 0);
+    const free = room - (cluster.used.get(node.name) ?? 0);
     return {
-      ...{ shard: planned.index, kind: 'Copy', from, to: node.name, bytes },
-      ...explainMove(input, planned, { from, hasBegun, isLeader: false }),
+      shard: planned.index,
+      kind: 'Copy',
+      from,
+      to: node.name,
+      bytes,
+      ...explainMove(cluster, planned, { from, hasBegun, isLeader: false }),
       canStart: hasBegun || bytes === 0 || bytes <= free,
     };
   });
@@ -56,15 +69,19 @@ function movesOf(
   return [
     ...moves,
     {
-      ...{ shard: planned.index, kind: 'Leader', from: before, to: first, bytes: 0 },
-      ...explainMove(input, planned, { from: before, hasBegun: false, isLeader: true }),
+      shard: planned.index,
+      kind: 'Leader',
+      from: before,
+      to: first,
+      bytes: 0,
+      ...explainMove(cluster, planned, { from: before, hasBegun: false, isLeader: true }),
       canStart: true,
     },
   ];
 }
 
 function explainMove(
-  { nodes, spread }: PlannerInput,
+  { nodeOf, spread }: Cluster,
   { change }: BoardShard,
   {
     from,
@@ -78,7 +95,7 @@ function explainMove(
 ): Pick<PlannedMove, 'reason' | 'isNecessary'> {
   const necessary = (reason: MoveReason) => ({ reason, isNecessary: true });
   if (from === undefined) return necessary('MissingCopy');
-  const source = nodes.find(({ name }) => name === from);
+  const source = nodeOf.get(from);
   if (source === undefined) return necessary('NodeUnknown');
   if (source.state === 'Leaving') return necessary('NodeLeaving');
   if (source.state === 'Draining' && isLeader) return necessary('HostDrained');
