@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { keyToShard } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -142,7 +143,9 @@ describe('transactions for each slot', () => {
       commits[1]?.seal(1);
       commits[1]?.resolve(1, 'committed');
       expect(await runCommand(other, 'GET', uncommitted)).to.equal('1');
-      while (heldBytes() !== 0) await other.expect(['PING'], '+PONG\r\n');
+      // A connection keeps a small buffer if one of its commands had to wait for its turn.
+      other.socket.destroy();
+      while (heldBytes() !== 0) await nextTurn();
     }));
 
   it('are all executed, even if there is no memory for all replies', async () => {
