@@ -5,7 +5,7 @@ import { parseShardLease } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { makeLeases } from '../dev/make-leases.ts';
-import type { Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
 import { followOrders, sendReport } from '../replication/agent-link.ts';
 import { replicationBounds } from '../replication/replication-memory.ts';
 import { ShardHost } from '../replication/shard-host.ts';

@@ -1,9 +1,9 @@
-/** Creates, drops, splits and lists the shards of an arena. `Engine` (types.ts) describes the methods. */
+/** Creates, drops, splits and lists the shards of an arena. `ShardFunctions` describes the methods. */
 import { EngineError } from './engine-error.ts';
 import type { EngineExports, EngineInstance } from './exports.ts';
 import { engineLimits } from './limits.ts';
 import { slotsPerCell } from './scan-cursor.ts';
-import type { CellRange } from './types.ts';
+import type { CellRange } from './shard-functions.ts';
 
 export class ArenaShards {
   readonly #exports: EngineExports;

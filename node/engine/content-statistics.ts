@@ -1,6 +1,7 @@
 /** Reads how much the engine contains, and how much memory this takes. Bytes are bytes of the arena. */
 import type { EngineExports } from './exports.ts';
-import type { Engine, MemoryKind } from './types.ts';
+import type { MemoryKind } from './statistics-functions.ts';
+import type { Engine } from './types.ts';
 
 export const readShard = (
   exports: EngineExports,

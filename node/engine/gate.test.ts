@@ -8,9 +8,10 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { instantiate } from './exports.ts';
+import type { Serving } from './shard-functions.ts';
 import { frame, type Harness, makeHarness, run, runBytes } from './testing/engine-harness.ts';
 import { poisonModule } from './testing/variants.ts';
-import { ParkReason, type Serving, Stop } from './types.ts';
+import { ParkReason, Stop } from './types.ts';
 
 const nowMs = 1_000_000;
 const monotonicMs = 100;

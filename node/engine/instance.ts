@@ -21,19 +21,18 @@ import { OperationRunner } from './operation-runner.ts';
 import { Result } from './result.ts';
 import { ScriptCalls, type ScriptHost } from './script-calls.ts';
 import { publishRedirect, publishServing, readServing } from './serving.ts';
+import type { CellRange, Serving } from './shard-functions.ts';
 import { type ScanOptions, type ScanResult, ShardScanner } from './shard-scanner.ts';
 import { ShardWaits } from './shard-waits.ts';
+import type { MemoryKind } from './statistics-functions.ts';
 import type { Operation, OperationResult } from './typed-operations.ts';
 import {
   type Arena,
-  type CellRange,
   type CutInstalled,
   type Engine,
   type Gathered,
-  type MemoryKind,
   ParkReason,
   type SealedBatch,
-  type Serving,
   type SnapshotCut,
   Stop,
 } from './types.ts';

@@ -5,7 +5,7 @@
 import { EngineError } from './engine-error.ts';
 import type { EngineExports } from './exports.ts';
 import { engineLimits } from './limits.ts';
-import type { Serving } from './types.ts';
+import type { Serving } from './shard-functions.ts';
 
 const roles = ['elsewhere', 'starting', 'leader'] as const;
 /** Offsets in the control block of a shard, in bytes (assembly/twin/shard.ts). */

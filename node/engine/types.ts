@@ -19,7 +19,9 @@ import type { KeptEvents } from './kept-events.ts';
 import type { PublishingEngine } from './kept-messages.ts';
 import type { ReplicationFunctions } from './replication-functions.ts';
 import type { ScriptCalls, ScriptHost } from './script-calls.ts';
+import type { ShardFunctions } from './shard-functions.ts';
 import type { ScanOptions, ScanResult } from './shard-scanner.ts';
+import type { StatisticsFunctions } from './statistics-functions.ts';
 import type { Operation, OperationResult } from './typed-operations.ts';
 
 /** Why `execute` returned. */
@@ -74,49 +76,6 @@ export const ParkReason = {
 } as const;
 export type ParkReason = (typeof ParkReason)[keyof typeof ParkReason];
 
-/**
- * The content of a shard's control block. The home thread publishes it, and every thread reads it.
- */
-export type Serving =
-  /**
-   * Another node leads, or none. `setRedirect` sets where clients must go.
-   *
-   * `replicaReadable`: connections in read-only mode, and `get` with `anyReplica`, can read the
-   * copy here. Then the copy contains everything that was acknowledged before `freshAsOfMs`
-   * (monotonic milliseconds). `generation` is the generation of that copy.
-   */
-  | {
-      readonly role: 'elsewhere';
-      readonly replicaReadable?: boolean;
-      readonly generation?: number;
-      readonly freshAsOfMs?: number;
-    }
-  /**
-   * This node is becoming the leader, or has just stopped leading and doesn't know its successor
-   * yet. Commands park.
-   */
-  | { readonly role: 'starting' }
-  | {
-      readonly role: 'leader';
-      readonly epoch: number;
-      readonly generation: number;
-      /**
-       * Until this time, reads are linearizable (monotonic milliseconds). Infinity with a single
-       * copy. 0 if there is no promise yet, or if the leadership is being handed over.
-       */
-      readonly readUntilMs: number;
-      readonly writable: boolean;
-      /** A follower has no memory left. Commands that need memory are refused. */
-      readonly refuseMemory?: boolean;
-      /** It also has no reserve for bookkeeping, such as that of XREADGROUP. */
-      readonly refuseReserve?: boolean;
-      /**
-       * Too few replicas have been in sync for too long. Writes don't park, but fail at once with
-       * NOREPLICAS.
-       */
-      readonly tooFewReplicas?: boolean;
-    };
-
 /** The options of an arena. */
 export interface ArenaOptions {
   /**
@@ -158,19 +117,15 @@ export interface Arena {
  */
 export type CutInstalled = 'installed' | 'out-of-memory' | 'old' | 'busy';
 
-/** A range of cells. `end` is the first cell behind it. If it equals `first`, the range is empty. */
-export interface CellRange {
-  readonly first: number;
-  readonly end: number;
-}
-
 /** The engine of one thread. Threads must not share it. */
 export interface Engine
   extends ArrivalFunctions,
     DatabaseFunctions,
     EvictionFunctions,
     PublishingEngine,
-    ReplicationFunctions {
+    ReplicationFunctions,
+    ShardFunctions,
+    StatisticsFunctions {
   readonly arena: Arena;
   /**
    * The input window of this thread. Copy a chunk here, then call `execute`. The address never
@@ -297,51 +252,6 @@ export interface Engine
     monotonicMs: number,
   ): ScanResult;
 
-  // Shards and their control blocks.
-  /**
-   * Makes an empty copy of the shard, if there is none. Throws if there is no memory, or while the
-   * previous copy is being dropped.
-   */
-  createShard(shard: number): void;
-  /**
-   * Frees at most `recordsMax` records of a shard that this node doesn't lead, and rolls back its
-   * gathered batch. Returns true if nothing is left. From the first call on, reads of the copy are
-   * redirected.
-   */
-  dropShard(shard: number, recordsMax: number): boolean;
-  /**
-   * Splits a shard. Its cells from `firstCell` on belong to `newShard` from then on. This takes
-   * microseconds, whatever the size of the data.
-   *
-   * The new shard inherits the copy, the sequence, and whether writes gather. It doesn't inherit
-   * the control block. So publish that of the new shard first, and its clients notice nothing.
-   * A node without a copy of the shard must call this, too. It then redirects clients correctly.
-   *
-   * Returns false if a mutex is held, if a batch is unresolved, or if readers still use an old
-   * side. Nothing has changed then, so try again. Throws `EngineError` INVALID_STATE if the new
-   * shard already has cells, if `firstCell` isn't inside the shard, or while a copy is being
-   * dropped.
-   */
-  splitShard(shard: number, newShard: number, firstCell: number): boolean;
-  /** Returns the cells of a shard. Each cell has 16 slots. */
-  cellsOf(shard: number): CellRange;
-  /** Publishes the control block of a shard, and wakes all threads that wait for it. */
-  publish(shard: number, serving: Serving): void;
-  serving(shard: number): Serving;
-  /** Returns the shard that has a slot now. Other threads can see a split slightly later. */
-  shardOfSlot(slot: number): number;
-  /** Returns the numbers of all shards that have slots now, in ascending order. */
-  shardNumbers(): readonly number[];
-  /**
-   * Sets the address ("host:port") to which clients of a shard are redirected if another node leads
-   * it. If it is undefined, the reply is CLUSTERDOWN. Only one thread may call this.
-   */
-  setRedirect(shard: number, address: string | undefined): void;
-  /**
-   * Resolves when the mutex or the control block of the shard has changed since the command parked,
-   * or after `timeoutMs`. Never blocks.
-   */
-  waitForShard(shard: number, timeoutMs: number): Promise<void>;
   /** Removes at most `recordsMax` expired keys of the given shards. Returns how many. */
   sweep(shards: readonly number[], recordsMax: number, nowMs: number): number;
   /**
@@ -369,40 +279,6 @@ export interface Engine
    * `keptBytes`: the part of the budget that writes can't fill. `stepShare`: the least share of it between two waits.
    */
   awaitsCompression(pace: { readonly keptBytes: number; readonly stepShare: number }): boolean;
-
-  shardStatistics(shard: number): {
-    /** Number of keys, including uncommitted changes. */
-    readonly keys: number;
-    readonly bytes: number;
-    /** Number of keys with an expiry, including uncommitted ones. */
-    readonly expiring: number;
-    /** Sequence of the last committed command. */
-    readonly sequence: bigint;
-  };
-  /**
-   * Number of commands that ran on a shard since the start, on all threads. It wraps around at 2 ** 32, so only
-   * differences are useful.
-   */
-  operationsOf(shard: number): number;
-  memoryStatistics(): Readonly<Record<MemoryKind, number>>;
-  /** Compressed values: their number, their length as written, and the length of their codes. */
-  compressionStatistics(): {
-    readonly values: number;
-    readonly valueBytes: number;
-    readonly storedBytes: number;
-  };
-  /**
-   * Calls and errors of each command since the start, for all threads together. The order is that
-   * of the command table.
-   */
-  commandStatistics(): readonly { readonly calls: number; readonly errors: number }[];
-  /** Number of keys that reads over RESP and gRPC looked for, and that they didn't find. */
-  readStatistics(): { readonly keys: number; readonly misses: number };
-  /** Number of error replies over RESP, by code. */
-  errorStatistics(): ReadonlyMap<string, number>;
-  expiredKeys(): number;
-  /** Fields of hashes that were removed because they had expired. */
-  expiredFields(): number;
 }
 
 /**
@@ -442,22 +318,6 @@ export interface SnapshotCut {
   /** The cursor of the next cut; 0n if this was the last one. */
   readonly cursor: bigint;
 }
-
-/**
- * Kinds of memory in an arena, in bytes.
- * - `budget`: the memory that ordinary writes can use
- * - `used`: the part of the budget that is in use, for `records`, `index` and `buffers`
- * - `touched`: the most memory that can be resident, because WebAssembly never returns memory
- * - `reserved`: the address space
- */
-export type MemoryKind =
-  | 'budget'
-  | 'used'
-  | 'touched'
-  | 'records'
-  | 'index'
-  | 'buffers'
-  | 'reserved';
 
 export interface ExecuteResult {
   /** The work of the call, in units of about 0.5 µs. */

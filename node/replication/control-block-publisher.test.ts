@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { beforeEach, describe, it } from 'mocha';
-import type { Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
 import { ControlBlockPublisher } from './control-block-publisher.ts';
 import { epoch, generation, incarnation } from './core/identity.ts';
 import type { CoreServing } from './core/inputs-and-effects.ts';

@@ -5,7 +5,8 @@
  * itself: how fresh the data of a follower is, and whether followers lack memory for more writes.
  */
 
-import type { Engine, Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
+import type { Engine } from '../engine/types.ts';
 import type { Incarnation } from './core/identity.ts';
 import type { CoreServing } from './core/inputs-and-effects.ts';
 import type { ShardCore } from './core/shard-core.ts';

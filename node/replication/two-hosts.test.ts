@@ -6,7 +6,7 @@ import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
 import { MemoryLeases } from '@r-db/leases/memory-leases.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
-import type { Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
 import type { NodeAddresses } from '../runtime/topology.ts';
 import { TcpTransport } from './peers/tcp-transport.ts';
 import { replicationBounds } from './replication-memory.ts';

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { ParkReason, type Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
+import { ParkReason } from '../engine/types.ts';
 import { ClientTime } from '../runtime/client-time.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { Turn } from '../runtime/turn.ts';

@@ -3,7 +3,9 @@
  * mutex of the shard changes. If this thread ends the batches of the shard itself, it calls
  * `changed` instead, because waiting on shared memory costs more than many commands.
  */
-import type { Engine, Serving } from '../engine/types.ts';
+
+import type { Serving } from '../engine/shard-functions.ts';
+import type { Engine } from '../engine/types.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';

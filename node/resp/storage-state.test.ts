@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import type { Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
 import { storageError } from './storage-state.ts';
 
 describe('the error of a command that waited in vain', () => {

@@ -1,5 +1,5 @@
 /** What clients learn about the volume of this node. */
-import type { Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { ProcessStatistics } from '../runtime/statistics.ts';
 

@@ -3,7 +3,8 @@
  * Contents have the binary form of the real engine, since peers check it. Some calls fail because "another thread" holds the mutex.
  */
 
-import type { CellRange, Gathered, SealedBatch, Serving, SnapshotCut } from '../engine/types.ts';
+import type { CellRange, Serving } from '../engine/shard-functions.ts';
+import type { Gathered, SealedBatch, SnapshotCut } from '../engine/types.ts';
 import type { ShardEngine } from '../replication/shard-runner-options.ts';
 import { type Change, copyVersionOf, decodeChanges, encodeChanges } from './change-codec.ts';
 import { cellOfKey, firstCellOf } from './simulated-cells.ts';

@@ -4,7 +4,7 @@
  * own batch is committed.
  */
 
-import type { Serving } from '../engine/types.ts';
+import type { Serving } from '../engine/shard-functions.ts';
 import { Batches, type Outcome } from '../replication/batches.ts';
 import type { RequestId, Sessions } from '../replication/core/session-table.ts';
 import type { ShardHost } from '../replication/shard-host.ts';

@@ -5,9 +5,10 @@
 import { SlotRanges, slotRangesOfLeases } from '@r-db/proto/slot-ranges.ts';
 import { keyToSlot } from '@r-db/proto/slots.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
+import type { Serving } from '../../engine/shard-functions.ts';
 import type { ScanOptions, ScanResult } from '../../engine/shard-scanner.ts';
 import type { Operation, OperationResult } from '../../engine/typed-operations.ts';
-import type { Engine, Serving } from '../../engine/types.ts';
+import type { Engine } from '../../engine/types.ts';
 import { ParkReason } from '../../engine/types.ts';
 
 interface Entry {

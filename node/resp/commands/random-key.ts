@@ -1,7 +1,7 @@
 import { slotOfDatabase } from '../../engine/database-functions.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { cellOfSlot, cursorOfCell } from '../../engine/scan-cursor.ts';
-import type { CellRange } from '../../engine/types.ts';
+import type { CellRange } from '../../engine/shard-functions.ts';
 import { type Call, coveredShards, coverSplits, type ServerCommand } from './command.ts';
 import { busyShard, ShardPatience } from './shard-patience.ts';
 

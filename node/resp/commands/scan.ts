@@ -1,8 +1,8 @@
 import { Glob } from '../../engine/glob.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { cellOfCursor, cursorOfCell } from '../../engine/scan-cursor.ts';
+import type { CellRange } from '../../engine/shard-functions.ts';
 import type { ScanOptions } from '../../engine/shard-scanner.ts';
-import type { CellRange } from '../../engine/types.ts';
 import type { ValueType } from '../../engine/value-types.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { matchingEntries } from '../../runtime/scan-match.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { slotOfDatabase } from '../../engine/database-functions.ts';
-import type { Serving } from '../../engine/types.ts';
+import type { Serving } from '../../engine/shard-functions.ts';
 import { readReply, runCommand, withClient } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
