@@ -20,6 +20,8 @@ export class ClientPlaces {
   readonly #strangers = new WaitingLogins<Stranger>();
   /** Those of them whose input has piled up. */
   readonly #backlogged = new WaitingLogins<Stranger>();
+  /** This thread has borrowed a place since the last `closeSurplus`. */
+  #hasBorrowed = false;
 
   constructor(services: PlaceServices, row: ThreadStatistics) {
     this.#services = services;
@@ -33,7 +35,10 @@ export class ClientPlaces {
     if (this.#row.openConnection(connectionsMax)) return true;
     if (!users.isRequired) return false;
     const borrowed = Math.min(this.#countLeadOfOthers(), serverLimits.borrowedPlacesMax);
-    if (this.#row.openConnection(connectionsMax + borrowed)) return true;
+    if (this.#row.openConnection(connectionsMax + borrowed)) {
+      this.#hasBorrowed = true;
+      return true;
+    }
     // The place of the stranger becomes free later in this turn of the event loop.
     return this.#closeStranger() && this.#row.openConnection(Number.POSITIVE_INFINITY);
   }
@@ -41,7 +46,10 @@ export class ClientPlaces {
   /** Frees the places that other threads have borrowed. The server calls this regularly. */
   closeSurplus(): void {
     const { settings, users } = this.#services;
-    if (!users.isRequired || this.#countLeadOfOthers() > 0) return;
+    // The lender must act first. It can have as many strangers as this thread, now that the newcomer counts.
+    const hasBorrowed = this.#hasBorrowed;
+    this.#hasBorrowed = false;
+    if (hasBorrowed || !users.isRequired || this.#countLeadOfOthers() > 0) return;
     const surplus = this.#row.connections() - settings().connectionsMax;
     for (let left = Math.min(surplus, serverLimits.borrowedPlacesMax); left > 0; left--) {
       this.#closeStranger();
