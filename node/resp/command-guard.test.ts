@@ -165,6 +165,23 @@ describe('users', () => {
       ['FLUSHALL', '+OK\r\n'],
     ]));
 
+  it('take no memory from data before their login', async () => {
+    await using served = await serveAny(1, { users });
+    const { engine, port } = served.nodes[0] ?? expect.fail('no node');
+    const allocated: number[] = [];
+    const allocateBuffer = engine.allocateBuffer.bind(engine);
+    engine.allocateBuffer = (bytes) => {
+      allocated.push(bytes);
+      return allocateBuffer(bytes);
+    };
+    for (const one of [port, served.ports[0] ?? 0]) {
+      await using stranger = await RawClient.connect(one);
+      stranger.send(`${`GET ${'x'.repeat(1000)}\r\n`.repeat(200)}AUTH default-secret\r\nQUIT\r\n`);
+      expect(await stranger.rest()).to.equal(`${noAuth.repeat(200)}+OK\r\n+OK\r\n`);
+    }
+    expect(allocated).to.deep.equal([]);
+  });
+
   it('get the place of a stranger at another thread', async () => {
     await using served = await serveResp({ users, threads: 2 });
     await using clients = new AsyncDisposableStack();

@@ -13,6 +13,7 @@ const nothing = new Uint8Array(0);
 export class HeldInput {
   readonly #allowance: InputAllowance;
   readonly #isWhole: () => boolean;
+  readonly #isStranger: () => boolean;
   #local = nothing;
   #address = 0;
   #capacity = 0;
@@ -21,8 +22,12 @@ export class HeldInput {
   #growths = 0;
   #memoryIsFull = false;
 
-  /** `isWhole`: whether the bytes begin with a whole command, which waits for its shard. */
-  constructor(allowance: InputAllowance, isWhole: () => boolean) {
+  /**
+   * `isWhole`: whether the bytes begin with a whole command, which waits for its shard.
+   * `isStranger`: whether the client has not logged in.
+   */
+  constructor(allowance: InputAllowance, isWhole: () => boolean, isStranger = () => false) {
+    this.#isStranger = isStranger;
     this.#allowance = allowance;
     this.#isWhole = isWhole;
   }
@@ -174,6 +179,7 @@ export class HeldInput {
     while (capacity < length) {
       capacity *= 2;
     }
+    if (this.#isStranger()) return this.#growForStranger(capacity);
     if (capacity <= heldLocalBytesMax && this.#address === 0) {
       const prefersArena = this.#allowance.prefersArena && length > inputLimits.heldKeptBytesMax;
       if (prefersArena && this.#isWhole() && this.#growArena(length)) return true;
@@ -191,6 +197,13 @@ export class HeldInput {
     const waits = this.#isWhole() && (this.#memoryIsFull || this.#allowance.engine.evictsKeys());
     // Bytes on the heap can only run through the input window.
     return waits && length <= this.#allowance.engine.input.length && this.#growLocal(length);
+  }
+
+  /** A buffer in the arena could evict keys, or make the node refuse writes. */
+  #growForStranger(capacity: number): boolean {
+    const { engine, hasRoomForStrangers } = this.#allowance;
+    const bytesMax = hasRoomForStrangers ? engine.input.length : inputLimits.heldLocalBytesMax;
+    return capacity <= bytesMax && this.#growLocal(capacity);
   }
 
   #growLocal(capacity: number): boolean {

@@ -96,6 +96,11 @@ export class InputAllowance {
     return used < budget * readAheadBudgetShare;
   }
 
+  /** Whether clients can store long input before their login. */
+  get hasRoomForStrangers(): boolean {
+    return this.#bytes.heap < this.#bytesMax.heap * inputLimits.strangerInputShare;
+  }
+
   get isHeapFull(): boolean {
     return this.#bytes.heap >= this.#bytesMax.heap;
   }

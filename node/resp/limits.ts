@@ -65,6 +65,8 @@ export const inputLimits = {
   wholeInputShare: 1 / 4,
   /** Beyond this part, input waits in the arena while commands are forwarded. Larger: they leave no room for incomplete ones. */
   forwardingInputShare: 1 / 4,
+  /** Beyond this part, clients without a login can store only short input. Larger: they leave users less room. */
+  strangerInputShare: 1 / 4,
   /** Open transactions get this part of the heap for input. Larger: the input that ends them has no room. */
   queuedHeapShare: 1 / 2,
   /** Transactions above `queuedShortBytes` get only this part, so that short ones still have room. */

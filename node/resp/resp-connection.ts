@@ -85,7 +85,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     this.#context = context;
     this.#handle = handle;
     this.client = client;
-    this.#held = new HeldInput(context.allowance, () => !this.runs && !this.#roomless.hasCommand);
+    const isWhole = () => !this.runs && !this.#roomless.hasCommand;
+    this.#held = new HeldInput(context.allowance, isWhole, () => !client.user.isLoggedIn);
     this.#deferred = new DeferredInput(context.allowance);
     this.#socket = new SpoolingSocket(this, (listener) =>
       openSocket(socket, listener, context.sockets, context.received.buffer),
