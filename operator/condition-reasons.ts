@@ -252,7 +252,8 @@ export const reasons = {
     },
     Blocked: {
       status: false,
-      meaning: 'A fault prevents the change.',
+      meaning:
+        'A fault prevents the change. The fault of a pod counts after Degraded has reported it for a minute.',
       action: 'See the conditions Degraded and ConfigurationValid.',
     },
     Paused: { status: false, meaning: 'spec.paused is true.', action: 'Set spec.paused to false.' },

@@ -170,6 +170,11 @@ export const limits = {
   /** A pod that is not ready for this long has a fault. Before that, it may just be starting. */
   unhealthyAfterMs: 60_000,
   /**
+   * The fault of a node blocks a change after this time. Kubernetes retries to create and schedule a
+   * pod, to mount its volumes and to pull its image, and a first failure is common.
+   */
+  faultBlocksAfterMs: 60_000,
+  /**
    * If a node has no pod for this long, its creation has failed. Normally the controller creates it
    * within milliseconds.
    */

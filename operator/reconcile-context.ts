@@ -183,6 +183,8 @@ export interface Findings {
   placement: WantedPlacement | undefined;
   /** Why nodes are not ready, by name. */
   readonly nodeFaults: Map<string, NodeFault>;
+  /** One of these faults has lasted too long for a normal start. */
+  hasLastingFault?: true;
   /** New failovers and losses of data, for the status. */
   readonly failovers: Failover[];
   /** The decision of the autoscaler. Undefined: the old one stays. */

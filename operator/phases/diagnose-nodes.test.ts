@@ -66,6 +66,8 @@ describe('the reason why a node is not ready', () => {
       expect(world.condition('Degraded')?.message).to.match(expected);
       expect(world.reasonOf('Ready')).to.equal('Blocked');
       expect(world.condition('Ready')?.message).to.match(expected);
+      expect(world.reasonOf('Progressing')).to.equal('Creating');
+      await later(limits.faultBlocksAfterMs);
       expect(world.condition('Progressing')).to.include({ status: 'False', reason: 'Blocked' });
       expect(world.eventReasons()).to.include('PodsNotCreated');
       world.kubernetes.refused.clear();
@@ -200,6 +202,32 @@ describe('the reason why a node is not ready', () => {
       'demo-2: its pod does not start: FailedMount: secret "x" not found',
     );
   });
+
+  const startFaults = {
+    FailedMount: {},
+    ErrImagePull: {
+      containerStatuses: [{ name: 'node', state: { waiting: { reason: 'ErrImagePull' } } }],
+    },
+    unbound: { conditions: [{ type: 'PodScheduled', status: 'False', message: 'unbound' }] },
+  };
+  for (const [fault, status] of Object.entries(startFaults)) {
+    it(`blocks a change of size only if it lasts: ${fault}`, async () => {
+      world.create({ nodes: 3, replicationFactor: 2 });
+      await world.settle();
+      world.kubernetes.broken.add('demo-3');
+      world.editSpec({ nodes: 4 });
+      await world.settle();
+      setStatus('demo-3', { phase: 'Pending', ...status });
+      world.offsetMs += limits.podStartMs;
+      world.kubernetes.warn({ kind: 'Pod', name: 'demo-3' }, 'FailedMount', 'not bound');
+      await world.reconcile();
+      expect(world.condition('Degraded')?.message).to.contain(fault);
+      expect(world.reasonOf('Progressing')).to.equal('ChangingNodes');
+      world.offsetMs += limits.faultBlocksAfterMs;
+      await world.reconcile();
+      expect(world.reasonOf('Progressing')).to.equal('Blocked');
+    });
+  }
 
   it('names a lost host, and the command that confirms that it is off', async () => {
     world.create({ replicationFactor: 3 });

@@ -26,7 +26,26 @@ export async function diagnoseNodes(context: Context): Promise<void> {
     const fault = await explainPod(context, pod);
     if (fault !== undefined) findings.nodeFaults.set(name, fault);
   });
+  findLastingFaults(context);
   if (missing.length > 0 && !cluster.spec.paused) await retryPodCreation(context);
+}
+
+/** Scripts continue as soon as Progressing is false, so a fault that passes must not count. */
+function findLastingFaults({ observed, cluster, tools, findings, nowMs }: Context): void {
+  // A restarted operator doesn't know since when a fault exists.
+  const wasBlocked = cluster.status?.conditions?.some(
+    ({ type, reason }) => type === 'Progressing' && reason === 'Blocked',
+  );
+  for (const { name } of observed.nodes) {
+    const fact = `${cluster.metadata.uid}/${name} has a fault`;
+    if (!findings.nodeFaults.has(name)) {
+      tools.history.forgetFact(fact);
+      continue;
+    }
+    const leftMs = tools.history.firstNoticedMs(fact, nowMs) + limits.faultBlocksAfterMs - nowMs;
+    if (leftMs <= 0 || wasBlocked) findings.hasLastingFault = true;
+    else requestRecheck(findings, leftMs);
+  }
 }
 
 /** Nodes whose pod has been missing for some seconds, although the StatefulSet exists. */

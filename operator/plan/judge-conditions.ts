@@ -168,7 +168,7 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
     const shards = [...findings.lostShards, ...findings.shardsWithoutLease];
     return newCondition('Progressing', 'RestoringShards', `Restoring shards ${rangesText(shards)}`);
   }
-  if (findings.nodeFaults.size > 0) {
+  if (findings.hasLastingFault) {
     return newCondition('Progressing', 'Blocked', nodesText(context));
   }
   const [shortage] = findings.placement?.problems ?? [];
