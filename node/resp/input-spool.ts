@@ -16,8 +16,10 @@ export interface SpoolMemoryOptions {
 /** Allocates the blocks of a thread's spools. All threads share one bound. */
 export class SpoolMemory {
   readonly #options: SpoolMemoryOptions;
-  /** The number of blocks of each spool, oldest spool first. */
+  /** The number of blocks of each spool. */
   readonly #blocks = new Map<InputSpool, number>();
+  /** The only spool of the node that can grow beyond the common part of the room, if it is in this thread. */
+  #favored: InputSpool | undefined;
   /** When the spools were last within their room, monotonic milliseconds. */
   #fittedMs = 0;
 
@@ -28,8 +30,11 @@ export class SpoolMemory {
   /** Returns undefined if a bound is reached. */
   allocateBlock(spool: InputSpool): Uint8Array | undefined {
     const { engine, statistics } = this.#options;
-    const address = this.#hasRoom(spool) ? engine.allocateBuffer(spoolBlockBytes) : 0;
-    if (address === 0) return undefined;
+    const address = this.#claimRoom(spool) ? engine.allocateBuffer(spoolBlockBytes) : 0;
+    if (address === 0) {
+      if (spool === this.#favored && !this.#blocks.has(spool)) this.#setFavored(undefined);
+      return undefined;
+    }
     this.#blocks.set(spool, (this.#blocks.get(spool) ?? 0) + 1);
     statistics.add('spooledBytes', spoolBlockBytes);
     return engine.view(address, spoolBlockBytes);
@@ -42,6 +47,9 @@ export class SpoolMemory {
     const count = this.#blocks.get(spool) ?? 0;
     if (count > 1) this.#blocks.set(spool, count - 1);
     else this.#blocks.delete(spool);
+    if (spool !== this.#favored) return;
+    const commonBytes = this.#growthBytesMax * inputLimits.commonSpoolsShare;
+    if (count <= 1 || this.#spooledBytes <= commonBytes) this.#setFavored(undefined);
   }
 
   /**
@@ -56,13 +64,28 @@ export class SpoolMemory {
     largest.owner.destroy();
   }
 
-  #hasRoom(spool: InputSpool): boolean {
-    const { used, budget } = this.#options.engine.memoryStatistics();
-    if (used + spoolBlockBytes > budget * (1 + inputLimits.spoolReserveShare)) return false;
+  #claimRoom(spool: InputSpool): boolean {
+    const { totals } = this.#options;
+    const share = (this.#spooledBytes + spoolBlockBytes) / this.#growthBytesMax;
+    if (share > 1) return false;
+    if (share <= inputLimits.commonSpoolsShare) return true;
     // The beginnings of many pipelines must not fill the room, because then none of them could end.
-    const [oldest = spool] = this.#blocks.keys();
-    const share = oldest === spool ? 1 : inputLimits.laterSpoolsShare;
-    return this.#spooledBytes + spoolBlockBytes <= this.#roomBytes * share;
+    if (totals.sum('favoredSpools') === 0) this.#setFavored(spool);
+    // Two threads can do that at the same moment. The next tick tries again.
+    if (totals.sum('favoredSpools') > 1) this.#setFavored(undefined);
+    return spool === this.#favored;
+  }
+
+  #setFavored(spool: InputSpool | undefined): void {
+    this.#favored = spool;
+    this.#options.statistics.set('favoredSpools', spool === undefined ? 0 : 1);
+  }
+
+  /** The part of the room that data has left. A cache frees the rest while the spools grow. */
+  get #growthBytesMax(): number {
+    const { used, budget } = this.#options.engine.memoryStatistics();
+    const freeBytes = budget * (1 + inputLimits.spoolReserveShare) - used;
+    return Math.min(this.#roomBytes, this.#spooledBytes + Math.max(0, freeBytes));
   }
 
   get #spooledBytes(): number {

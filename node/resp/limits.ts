@@ -131,8 +131,8 @@ export const inputLimits = {
   spoolShareMax: 1 / 4,
   /** How far they can exceed the budget. Larger: they take the whole reserve for the input of other clients. */
   spoolReserveShare: 1 / 64,
-  /** Only the oldest spool of a thread grows beyond this part of the room. Larger: it can't end. */
-  laterSpoolsShare: 1 / 2,
+  /** Only one spool at a time grows beyond this part of the room. Larger: it can't end. */
+  commonSpoolsShare: 1 / 2,
 } as const;
 
 assertRelation(

@@ -30,6 +30,7 @@ export const counterNames = [
   'heldLocalBytes',
   'heldArenaBytes',
   'spooledBytes',
+  'favoredSpools',
   'unsentBytes',
   'callBytes',
   'usedPeakBytes',
