@@ -167,6 +167,8 @@ export const limits = {
   volumesMs: 600_000,
   /** Interval of questions to nodes that read their volumes. */
   copiesAgainMs: 500,
+  /** A backup waits this long for a rollout of passwords or certificates. Longer: a stuck rollout prevents backups. */
+  backupAwaitsLoginsMs: 600_000,
   /** A pod that is not ready for this long has a fault. Before that, it may just be starting. */
   unhealthyAfterMs: 60_000,
   /**

@@ -2,6 +2,7 @@
  * The pods of Jobs that work on the data of a cluster, such as backups. They run a program of the nodes'
  * image, and log in to the cluster as an administrator. Only they get the credentials of other systems.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type {
   V1EnvVar,
   V1JobSpec,
@@ -10,11 +11,16 @@ import type {
   V1VolumeMount,
 } from '@kubernetes/client-node';
 import { labelNames } from '@r-db/proto/leases.ts';
+import type { JsonObject } from '../canonical-json.ts';
 import { limits } from '../limits.ts';
 import { configDirectory, jobContainer, objectNames, ownedLabels, ports } from '../object-names.ts';
 import type { RDbCluster, SecretEntry, SpecJobs } from '../rdbcluster.ts';
-import { addCertificates, certificateSecretOf } from '../specs/certificates.ts';
-import { addPasswords, wantedPasswords } from '../specs/passwords.ts';
+import {
+  addCertificates,
+  certificateSecretOf,
+  mountedCertificateSecret,
+} from '../specs/certificates.ts';
+import { addPasswords, mountedPasswords, wantedPasswords } from '../specs/passwords.ts';
 import { quantities } from '../specs/pod-template.ts';
 import { mountDirectories } from '../specs/settings-mounts.ts';
 
@@ -35,6 +41,14 @@ const issuersDirectory = '/etc/rdb-issuers';
 /** Selects these pods. The Services and the metrics of a cluster must not select them. */
 export function jobPodSelector(cluster: string): Record<string, string> {
   return { [labelNames.instance]: cluster, [labelNames.component]: 'job' };
+}
+
+/** Whether the pod of a node has the passwords and certificates that a new Job gets. */
+export function hasLoginsOfJobs(cluster: RDbCluster, podSpec: JsonObject): boolean {
+  return (
+    mountedCertificateSecret(podSpec) === certificateSecretOf(cluster) &&
+    isDeepStrictEqual(mountedPasswords(podSpec), wantedPasswords(cluster))
+  );
 }
 
 /**

@@ -5,6 +5,7 @@ import { FakeApiClient } from '@r-db/kubernetes/testing/fake-api-client.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
+import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
 import { asBackup, type RDbBackupStatus } from './rdbbackup.ts';
 
@@ -58,6 +59,37 @@ describe('backups', () => {
       { name: 'minio', key: 'AWS_SECRET_ACCESS_KEY' },
       { name: 'minio', key: 'AWS_SESSION_TOKEN', optional: true },
     ]);
+  });
+
+  const passwordSecret = { name: 'demo-auth', key: 'password' };
+  const admin = { name: 'ops', access: 'Admin', keys: ['*'], passwordSecret } as const;
+  for (const change of [
+    { users: [admin] },
+    { authentication: 'Disabled' },
+    { tls: { mode: 'Managed' } },
+  ]) {
+    it(`wait until all pods have a change of ${Object.keys(change)}`, async () => {
+      world.create({ replicationFactor: 3, authentication: 'Password' });
+      await world.settle();
+      world.editSpec(change as Partial<RDbClusterSpec>);
+      world.createBackup({ to: { s3 } });
+      await world.reconcile();
+      expect(messageOf('Running')).to.include('passwords or certificates');
+      expect(jobs()).to.deep.equal([]);
+      await world.settle();
+      expect(reasonOf('Running')).to.equal('Running');
+    });
+  }
+
+  it('do not wait for ever if such a change is stuck', async () => {
+    world.create({ replicationFactor: 3, authentication: 'Password' });
+    await world.settle();
+    world.editSpec({ users: [{ ...admin, passwordSecret: { name: 'typo', key: 'password' } }] });
+    world.createBackup({ to: { s3 } });
+    await world.settle();
+    expect(reasonOf('Running')).to.equal('Waiting');
+    await wait(limits.backupAwaitsLoginsMs);
+    expect(reasonOf('Running')).to.equal('Running');
   });
 
   it('without a schedule are made once, and their results stay without the Job', async () => {

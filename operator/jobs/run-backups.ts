@@ -19,6 +19,7 @@ import { ledShards } from '../plan/serving-copies.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
 import { buildBackupJob } from './backup-job.ts';
 import { backupCondition } from './backup-reasons.ts';
+import { hasLoginsOfJobs } from './job-pod.ts';
 import { createdMs, type JobState, readJobState } from './job-state.ts';
 import {
   type BackupResults,
@@ -166,7 +167,7 @@ async function runBackup(
     const nextTime = timeText(dueMs);
     return { ...judged, nextTime, running: backupCondition('Running', 'Idle') };
   }
-  const obstacle = findObstacle(context, backup, all);
+  const obstacle = findObstacle(context, backup, all) ?? awaitLogins(context, dueMs);
   if (obstacle !== undefined) {
     return { ...judged, running: backupCondition('Running', 'Waiting', obstacle) };
   }
@@ -221,6 +222,20 @@ function findObstacle(
       running !== undefined && storeKey(backup.spec.to) === storeKey(spec.to),
   );
   return other && `RDbBackup ${other.backup.metadata.name} writes to the same place now`;
+}
+
+/** Returns a reason to wait if some nodes could refuse the login of a new Job. */
+function awaitLogins(
+  { cluster, observed, findings, nowMs }: Context,
+  dueMs: number,
+): string | undefined {
+  const leftMs = dueMs + limits.backupAwaitsLoginsMs - nowMs;
+  const isCurrent = observed.nodes.every(
+    ({ pod }) => !pod?.spec || hasLoginsOfJobs(cluster, pod.spec),
+  );
+  if (isCurrent || leftMs <= 0) return undefined;
+  requestRecheck(findings, leftMs);
+  return 'Some pods still have earlier passwords or certificates';
 }
 
 async function deleteOldJobs(tools: Tools, jobs: readonly KubernetesObject[]): Promise<void> {
