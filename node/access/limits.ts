@@ -41,6 +41,8 @@ export const accessLimits = {
    * such connections can delay users and heartbeats.
    */
   strangerStepsMax: 2,
+  /** These steps if the rest has no room. Fewer: pipelines fail that begin with HELLO, SETNAME, SETINFO twice, and AUTH. */
+  strangerStepsAtOnceMax: 5,
   /** A first command with a login up to this length doesn't wait for its turn. Longer: strangers can delay heartbeats. */
   promptLoginBytesMax: 256,
   /** The longest login is HELLO 3 AUTH user password SETNAME name. */

@@ -1,9 +1,12 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { type Row, readReply, runCommand, withClient } from '../server/testing/expect-replies.ts';
 import { RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
+import { ConnectionOutput } from './connection-output.ts';
+import { noRoomForInput } from './input-allowance.ts';
 import { noAuth, noCommand, noKey, users } from './testing/sample-users.ts';
 
 const wrongPassword = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
@@ -180,6 +183,42 @@ describe('users', () => {
       expect(await stranger.rest()).to.equal(`${noAuth.repeat(200)}+OK\r\n+OK\r\n`);
     }
     expect(allocated).to.deep.equal([]);
+  });
+
+  it('log in after a greeting, although the input behind it has no room', async () => {
+    const bounds = { inputBytes: 2 ** 14, outputBytes: 2 ** 23 };
+    await using served = await serveResp({ users, bounds });
+    await using client = await RawClient.connect(served.port);
+    const greeting = 'CLIENT SETINFO lib-name x\r\n'.repeat(4);
+    const writes = `SET a ${'x'.repeat(1000)}\r\n`.repeat(20);
+    client.send(`${greeting}AUTH default-secret\r\n${writes}QUIT\r\n`);
+    expect(await client.rest()).to.equal('+OK\r\n'.repeat(26));
+  });
+
+  it('let that input wait for the forwarding room after their login', async () => {
+    const bounds = { inputBytes: 2 ** 20, outputBytes: 2 ** 23 };
+    await using served = await serveAny(1, { users, bounds });
+    await using stack = new AsyncDisposableStack();
+    const connect = async () => stack.use(await RawClient.connect(served.ports[0] ?? 0));
+    const clients = await Promise.all(Array.from({ length: 40 }, connect));
+    const greeting = 'CLIENT SETINFO lib-name x\r\n'.repeat(3);
+    const writes = `*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1000\r\n${'x'.repeat(1000)}\r\n`.repeat(50);
+    for (const client of clients) {
+      client.send(`${greeting}AUTH default-secret\r\n${writes}QUIT\r\n`);
+    }
+    for (const client of clients) expect(await client.rest()).to.equal('+OK\r\n'.repeat(55));
+  });
+
+  it('keep their last room for input if a stranger reads no replies', async () => {
+    const bounds = { inputBytes: 24_000, outputBytes: 2 ** 23 };
+    await using served = await serveResp({ users, bounds });
+    await using stranger = await RawClient.connect(served.port);
+    using mocks = new DisposableStack();
+    // Filling the socket buffers with errors would take many seconds.
+    const isBlocked = mock.getter(ConnectionOutput.prototype, 'isBlocked', () => true);
+    mocks.defer(() => isBlocked.mock.restore());
+    stranger.send('PING\r\n'.repeat(3500));
+    expect(await stranger.rest()).to.equal(`-${noRoomForInput}\r\n`);
   });
 
   it('get the place of a stranger at another thread', async () => {

@@ -99,7 +99,13 @@ export class CommandGuard {
     const bytes = context.engine.view(base, end);
     let at = 0;
     let commands = 0;
+    const wasStranger = !client.user.isLoggedIn;
     for (let step = 0; at < end && owner.runs; step++) {
+      if (atOnce && wasStranger && client.user.isLoggedIn) {
+        // The rest can now wait in the room of users.
+        runner.waitForTurn();
+        break;
+      }
       // A login must not wait for its turn, because only a few strangers can keep the input behind it.
       const isLogin = this.#isFirstStep && !client.user.isLoggedIn && beginsWithLogin(bytes);
       this.#isFirstStep = false;
@@ -139,7 +145,8 @@ export class CommandGuard {
   /** Lets the commands wait if the time for clients is used up. If they can't wait, closes the connection after some steps. */
   #mustStop(step: number, atOnce: boolean): boolean {
     const runner = this.#runner;
-    const hasSteps = this.#client.user.isLoggedIn || step < accessLimits.strangerStepsMax;
+    const stepsMax = atOnce ? accessLimits.strangerStepsAtOnceMax : accessLimits.strangerStepsMax;
+    const hasSteps = this.#client.user.isLoggedIn || step < stepsMax;
     const hasTime = atOnce ? step < accessLimits.stepsAtOnceMax : !runner.mustWaitForTurn();
     if (hasSteps && hasTime) return false;
     if (atOnce) this.#options.owner.fail(noRoomForInput);

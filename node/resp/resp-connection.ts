@@ -294,9 +294,10 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
       this.#deferred.length === 0 && this.#held.reserve(chunk.length, this.#runner.needed);
     const readsAhead = fits && this.#readAhead.reserveRead(this.#held, chunk.length);
     if (!readsAhead && !this.client.readsWhileWaiting(bytes)) this.#socket.pause();
+    const isStuckStranger = this.#output.isBlocked && !this.client.user.isLoggedIn;
     if (fits) {
       this.#hold(chunk);
-    } else if (!this.#deferred.appendChunk(chunk)) {
+    } else if (isStuckStranger || !this.#deferred.appendChunk(chunk)) {
       this.#context.statistics.add('overloads', 1);
       this.#dropInput();
     }
