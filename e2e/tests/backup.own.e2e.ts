@@ -1,6 +1,7 @@
 /** Backups of three nodes into an S3 store and onto a volume, and a restore into a new cluster of five. */
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import { waitUntil } from '../cluster/run-command.ts';
 import { makeCluster } from '../support/demo.ts';
 import { apply, deleteNamespace, kubectl, makeNamespace, wait } from '../support/kubectl.ts';
 import { ObjectStore } from '../support/object-store.ts';
@@ -86,6 +87,13 @@ describe('a backup on Kubernetes', function backup() {
     // The operator names the missing Secret, and the backup continues when it exists.
     await wait(`${reason('Running')}=CannotStart`, 60, ...ofOnce);
     expect(await describeBackup('once')).to.include('s3-login');
+    // A Job that can't start gets a changed spec.
+    const patch = JSON.stringify({ spec: { jobs: { labels: { corrected: 'yes' } } } });
+    await kubectl('patch', 'rdb', 'three', '-n', namespace, '--type=merge', '-p', patch);
+    await waitUntil('a pod with the new label', 60_000, async () => {
+      const pods = await kubectl('get', 'pods', '-n', namespace, '-l', 'corrected', '-o', 'name');
+      return pods.includes('once-');
+    });
     await makeSecret('s3-login', login);
     await wait('condition=BackedUp', 180, ...ofOnce);
     const table = await kubectl('get', 'rdbbackups', '-n', namespace);

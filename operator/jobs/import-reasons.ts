@@ -25,7 +25,7 @@ export const importReasons = {
       status: false,
       meaning: 'The pod of the import can not start. The message has the reason.',
       action:
-        'Correct the cause, such as the name of a Secret. The pod then starts by itself. After a change of spec.jobs, create the RDbImport again.',
+        'Correct the cause, such as the name of a Secret. The pod then starts by itself. After a change of the RDbCluster, such as spec.image or spec.jobs, create the RDbImport again.',
     },
     Copying: {
       status: false,

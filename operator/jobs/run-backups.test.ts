@@ -182,6 +182,23 @@ describe('backups', () => {
     expect(messageOf('Running')).to.contain(message);
   });
 
+  for (const change of [{ image: 'rdb:corrected' }, { jobs: { nodeSelector: { disk: 'ssd' } } }]) {
+    it(`get a change of ${Object.keys(change)} only if their pod can not start`, async () => {
+      const jobIds = () => world.list(Job).map(({ metadata }) => metadata.uid);
+      world.create({ replicationFactor: 3 });
+      world.createBackup({ to: { s3 } });
+      await world.settle();
+      const [first] = jobIds();
+      world.editSpec(change);
+      await world.settle();
+      expect(jobIds()).to.deep.equal([first]);
+      world.kubernetes.jobs.waiting = { reason: 'ImagePullBackOff', message: 'not found' };
+      await world.settle();
+      expect(jobIds()).to.have.length(1).and.not.include(first);
+      expect(statusOf().lastFailure).to.equal(undefined);
+    });
+  }
+
   it('name why Kubernetes creates no pod for them', async () => {
     world.create();
     world.kubernetes.jobs.refusal = 'exceeded quota: team';

@@ -6,6 +6,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { canonicalJson, type Json } from '../canonical-json.ts';
 import { type NewCondition, timeText } from '../condition-format.ts';
 import {
+  annotationOf,
   controllerOf,
   type KubernetesObject,
   keyOf,
@@ -13,6 +14,7 @@ import {
 } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
+import { annotations } from '../object-names.ts';
 import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { ledShards } from '../plan/serving-copies.ts';
@@ -148,7 +150,9 @@ async function runBackup(
     ...(job === undefined ? {} : { job }),
   };
   const { dueMs, problem } = nextBackup(backup, lastStartMs || undefined);
-  if (running !== undefined) return { ...judged, running: await judgeRunning(context, running) };
+  if (running !== undefined) {
+    return { ...judged, running: await judgeRunning(context, backup, running) };
+  }
   if (backup.spec.suspend) {
     return { ...judged, running: backupCondition('Running', 'Suspended') };
   }
@@ -186,9 +190,34 @@ async function runBackup(
   };
 }
 
-async function judgeRunning(context: Context, job: JobState): Promise<NewCondition> {
-  const fault = await explainStart(context, job);
-  return backupCondition('Running', fault === undefined ? 'Running' : 'CannotStart', fault);
+async function judgeRunning(
+  context: Context,
+  backup: RDbBackup,
+  state: JobState,
+): Promise<NewCondition> {
+  const fault = await explainStart(context, state);
+  if (fault === undefined) return backupCondition('Running', 'Running');
+  const refusal = await replaceOutdatedJob(context, backup, state.job);
+  return backupCondition('Running', 'CannotStart', refusal ?? fault);
+}
+
+/**
+ * A Job can't change, so it would keep a corrected mistake, and prevent all backups until its deadline.
+ * Returns why the API server refuses the new Job.
+ */
+async function replaceOutdatedJob(
+  context: Context,
+  backup: RDbBackup,
+  job: KubernetesObject,
+): Promise<string | undefined> {
+  const { cluster, tools, nowMs } = context;
+  const wanted = buildBackupJob(cluster, backup, { image: imageOf(context), dueMs: nowMs });
+  const hashOf = (one: KubernetesObject) => annotationOf(one, annotations.appliedHash);
+  if (hashOf(job) === hashOf(wanted) || awaitLogins(context, nowMs) !== undefined) return undefined;
+  await deleteJob(tools, job);
+  // With the same name, an operator with old caches can't start a second one.
+  const metadata = { ...wanted.metadata, name: job.metadata.name };
+  return await createJob(tools, { ...wanted, metadata });
 }
 
 /** Two schedules with one store would delete each other's backups. The older one continues. */
