@@ -36,7 +36,7 @@ export const backupReasons = {
       status: false,
       meaning: 'The pod of the backup can not start. The message has the reason.',
       action:
-        'Correct the cause, such as the name of a Secret. The pod then starts by itself. After a change of a spec, the operator replaces the Job.',
+        'Correct the cause, such as the name of a Secret. The pod then starts by itself. After a change of a spec, the operator replaces the Job. If it has no pod, delete it yourself.',
     },
     JobRefused: {
       status: false,

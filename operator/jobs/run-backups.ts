@@ -11,6 +11,7 @@ import {
   type KubernetesObject,
   keyOf,
   type ObjectKey,
+  type Pod,
 } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
@@ -197,7 +198,7 @@ async function judgeRunning(
 ): Promise<NewCondition> {
   const fault = await explainStart(context, state);
   if (fault === undefined) return backupCondition('Running', 'Running');
-  const refusal = await replaceOutdatedJob(context, backup, state.job);
+  const refusal = await replaceOutdatedJob(context, backup, state);
   return backupCondition('Running', 'CannotStart', refusal ?? fault);
 }
 
@@ -208,12 +209,15 @@ async function judgeRunning(
 async function replaceOutdatedJob(
   context: Context,
   backup: RDbBackup,
-  job: KubernetesObject,
+  { job, pod }: JobState,
 ): Promise<string | undefined> {
   const { cluster, tools, nowMs } = context;
   const wanted = buildBackupJob(cluster, backup, { image: imageOf(context), dueMs: nowMs });
   const hashOf = (one: KubernetesObject) => annotationOf(one, annotations.appliedHash);
   if (hashOf(job) === hashOf(wanted) || awaitLogins(context, nowMs) !== undefined) return undefined;
+  // The cache can lag behind the start of the backup.
+  const current = pod && ((await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined);
+  if (current?.status?.phase !== 'Pending') return undefined;
   await deleteJob(tools, job);
   // With the same name, an operator with old caches can't start a second one.
   const metadata = { ...wanted.metadata, name: job.metadata.name };
