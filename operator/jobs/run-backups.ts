@@ -172,7 +172,7 @@ async function runBackup(
     const nextTime = timeText(dueMs);
     return { ...judged, nextTime, running: backupCondition('Running', 'Idle') };
   }
-  const obstacle = findObstacle(context, backup, all) ?? awaitLogins(context, dueMs);
+  const obstacle = findObstacle(context, backup, all) ?? findLoginObstacle(context, dueMs);
   if (obstacle !== undefined) {
     return { ...judged, running: backupCondition('Running', 'Waiting', obstacle) };
   }
@@ -214,7 +214,9 @@ async function replaceOutdatedJob(
   const { cluster, tools, nowMs } = context;
   const wanted = buildBackupJob(cluster, backup, { image: imageOf(context), dueMs: nowMs });
   const hashOf = (one: KubernetesObject) => annotationOf(one, annotations.appliedHash);
-  if (hashOf(job) === hashOf(wanted) || awaitLogins(context, nowMs) !== undefined) return undefined;
+  if (hashOf(job) === hashOf(wanted)) return undefined;
+  // The new Job could fail during the rollout. This wait has no limit, because the old Job is stuck anyway.
+  if (findLoginObstacle(context, nowMs) !== undefined) return undefined;
   // The cache can lag behind the start of the backup.
   const current = pod && ((await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined);
   if (current?.status?.phase !== 'Pending') return undefined;
@@ -258,7 +260,7 @@ function findObstacle(
 }
 
 /** Returns a reason to wait if some nodes could refuse the login of a new Job. */
-function awaitLogins(
+function findLoginObstacle(
   { cluster, observed, findings, nowMs }: Context,
   dueMs: number,
 ): string | undefined {
