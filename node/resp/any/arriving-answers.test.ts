@@ -3,8 +3,9 @@ import { expect } from 'chai';
 import { beforeEach, describe, it } from 'mocha';
 import type { RequestConnection } from '../../replication/peers/forwarded-messages.ts';
 import { SpareMemory } from '../../runtime/spare-memory.ts';
+import type { ClientRequest } from './client-request.ts';
 import { noRoomForReplies, repliesLost } from './request-errors.ts';
-import { type ClientRequest, RequestRouter, type RouterOptions } from './request-router.ts';
+import { RequestRouter, type RouterOptions } from './request-router.ts';
 
 const mebibyte = 2 ** 20;
 const bytes = 4 * mebibyte;

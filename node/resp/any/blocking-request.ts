@@ -10,8 +10,9 @@ import { serverLimits } from '../../runtime/limits.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
+import type { ClientRequest } from './client-request.ts';
 import type { CommandReader } from './command-reader.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 import type { WaitingMemory } from './waiting-memory.ts';
 
 /**

@@ -7,9 +7,10 @@
  */
 import { shardsMax } from '@r-db/proto/limits.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import type { Attempts, ClientRequest } from './client-request.ts';
 import { forwardingLimits } from './limits.ts';
 import { replyEnd } from './reply-end.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 import { isRedirect } from './routed-request.ts';
 import { explainSeveralSlots } from './several-slots.ts';
 import type { SplitCommand } from './split-command.ts';
@@ -46,6 +47,8 @@ interface Part {
   writes: boolean;
   /** The node that got it did not execute it, because it no longer led the shard, or the shard was split. */
   isRedirected: boolean;
+  /** It writes, and was in a request that had a lost attempt. */
+  hasLostAttempt: boolean;
   /** The reply is the range [replyStart, replyEnd) of `replies`. The end is 0 if there is none. */
   replies: Uint8Array;
   replyStart: number;
@@ -105,6 +108,7 @@ export class ClientChunk {
     added.slot = slot;
     added.writes = writes;
     added.isRedirected = false;
+    added.hasLostAttempt = false;
     added.replyEnd = 0;
   }
 
@@ -324,7 +328,7 @@ function findWholeBuffer(parts: readonly Part[]): Uint8Array | undefined {
 function newPart(): Part {
   return {
     ...{ bytes: nothing, start: 0, end: 0, slot: 0, writes: false, isRedirected: false },
-    ...{ replies: nothing, replyStart: 0, replyEnd: 0 },
+    ...{ hasLostAttempt: false, replies: nothing, replyStart: 0, replyEnd: 0 },
   };
 }
 
@@ -362,6 +366,7 @@ class PartsRequest implements ClientRequest {
   lastSlot: number;
   commands: Uint8Array = nothing;
   isAnswered = false;
+  hasLostAttempt: boolean;
   readonly #chunk: ClientChunk;
 
   constructor(chunk: ClientChunk, first: Part, { writes, target }: Destination) {
@@ -371,12 +376,14 @@ class PartsRequest implements ClientRequest {
     this.lastSlot = first.slot;
     this.target = target;
     this.writes = writes;
+    this.hasLostAttempt = first.hasLostAttempt;
   }
 
   add(part: Part): void {
     this.parts.push(part);
     // Reads can be for several shards of a node. Then the first one decides where they go.
     if (!this.writes) return;
+    this.hasLostAttempt ||= part.hasLostAttempt;
     if (part.slot < this.firstSlot) this.firstSlot = part.slot;
     if (part.slot > this.lastSlot) this.lastSlot = part.slot;
   }
@@ -426,7 +433,8 @@ class PartsRequest implements ClientRequest {
     this.commands = commands;
   }
 
-  onReplies(replies: Uint8Array, isFinal = false): void {
+  onReplies(replies: Uint8Array, attempts?: Attempts): void {
+    if (attempts?.hasLostAttempt) for (const part of this.parts) part.hasLostAttempt = part.writes;
     // The shard was split.
     if (replies.length === 0) for (const part of this.parts) part.isRedirected = true;
     let at = 0;
@@ -434,7 +442,7 @@ class PartsRequest implements ClientRequest {
       // The last replies can be missing.
       if (at >= replies.length) break;
       const end = replyEnd(replies, at);
-      part.isRedirected = !isFinal && this.parts.length > 1 && isRedirect(replies, at);
+      part.isRedirected = !attempts?.isFinal && this.parts.length > 1 && isRedirect(replies, at);
       if (!part.isRedirected) {
         const explained = explainSeveralSlots(replies, at);
         part.replies = explained ?? replies;

@@ -3,8 +3,9 @@ import type { SlotRange } from '@r-db/proto/slots.ts';
 import { type ServerCommand, word } from '../commands/command.ts';
 import type { Services } from '../resp-context.ts';
 import { Reply } from '../resp-reply.ts';
+import type { ClientRequest } from './client-request.ts';
 import { encodeCommand } from './encode-command.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 import { ShardCaller } from './shard-caller.ts';
 
 export interface ClusterCall {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { StepsCall } from './ask-leader.ts';
+import type { ClientRequest } from './client-request.ts';
 import { copyElements } from './copy-elements.ts';
-import type { ClientRequest } from './request-router.ts';
 
 describe('the copy of a long collection', () => {
   it('does not keep a field that expires before its expiry is read', async () => {

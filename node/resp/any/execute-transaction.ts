@@ -6,12 +6,13 @@
 
 import type { AnyTransaction, QueuedCommand } from './any-transaction.ts';
 import { reasonOfAbort } from './ask-leader.ts';
+import type { ClientRequest } from './client-request.ts';
 import { encodeCommand } from './encode-command.ts';
 import { forwardingLimits } from './limits.ts';
 import { isUnknown } from './partial-writes.ts';
 import { isErrorReply, replyEnd } from './reply-end.ts';
 import { notServed } from './request-errors.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 import { explainSeveralSlots } from './several-slots.ts';
 import type { WatchedKeys } from './watched-keys.ts';
 

@@ -2,9 +2,12 @@ import { keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { engineLimits } from '../../engine/limits.ts';
+import type { ForwardedOutcome } from '../../replication/peers/forwarded-messages.ts';
 import { runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
+import { encodeCommand } from './encode-command.ts';
+import { repliesTooLong } from './too-long-replies.ts';
 
 const refused = 'CLUSTERDOWN no leader';
 const unknown = 'UNKNOWN no answer';
@@ -54,6 +57,15 @@ describe('a write that runs in parts', () => {
     );
   });
 
+  it('does not hide a write whose replies were too long behind a refusal', async () => {
+    const tooLong = repliesTooLong.toString().slice(1, -2);
+    const errors = { a: refused, b: tooLong };
+    expect(await replyTo(errors, 'DEL a b')).to.equal(`Error: ${tooLong}`);
+    expect(await replyTo(errors, 'MULTI', 'INCR a', 'INCR b', 'EXEC')).to.equal(
+      `Error: ${refused},Error: ${tooLong}`,
+    );
+  });
+
   it('does not hide the unknown outcome of a slot whose repetition failed before EXEC', async () => {
     const aborted = 'EXECABORT Transaction discarded because of previous errors.';
     const errors = { a: refused, b: `${unknown}\r\n-${aborted}` };
@@ -74,5 +86,45 @@ describe('a write that runs in parts', () => {
     }
     const transaction = ['MULTI', 'INCR a', 'INCR b', 'EXEC'];
     expect(await replyTo({ a: refused, b: refused }, ...transaction)).to.equal(`Error: ${refused}`);
+  });
+});
+
+describe('writes that are sent again after a partial answer', () => {
+  type Answer = readonly [ForwardedOutcome, string];
+  const lost: Answer = ['unknown', ''];
+  const firstReply: Answer = ['executed', ':1\r\n'];
+  const afterSplit: Answer = ['executed', ''];
+
+  /** The attempts for a pipeline of three commands get these answers. Returns the beginning of the last reply. */
+  async function findLastReply(...answers: Answer[]): Promise<string> {
+    await using served = await serveAny(1, { shards: 1 });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const router = served.routers[0] ?? expect.fail('no node');
+    const onOutcome = router.onOutcome.bind(router);
+    router.onOutcome = (routed) => {
+      const [outcome, replies] = answers.shift() ?? expect.fail('too many attempts');
+      onOutcome(routed, outcome, Buffer.from(replies));
+    };
+    const commands = [['EXISTS', 'k'], ['EXISTS', 'k'], ['INCR', 'k'], ['QUIT']];
+    client.socket.write(Buffer.concat(commands.map((words) => encodeCommand(words))));
+    return (await client.rest()).split('\r\n')[2]?.split(' ')[0] ?? '';
+  }
+
+  const refusals: Record<string, Answer> = {
+    '-OOM': ['no-memory', ''],
+    '-NOREPLICAS': ['executed', '-NOREPLICAS too few\r\n'],
+  };
+  for (const [code, refusal] of Object.entries(refusals)) {
+    it(`get ${code} only if no attempt before that answer was lost`, async () => {
+      const answers = [firstReply, firstReply, refusal];
+      expect(await findLastReply(...answers)).to.equal(code);
+      expect(await findLastReply(lost, ...answers)).to.equal('-UNKNOWN');
+      expect(await findLastReply(lost, afterSplit, ...answers)).to.equal('-UNKNOWN');
+    });
+  }
+
+  it('can still move to a new session', async () => {
+    const answers: Answer[] = [lost, firstReply, ['session-ended', ''], firstReply, firstReply];
+    expect(await findLastReply(...answers)).to.equal(':1');
   });
 });

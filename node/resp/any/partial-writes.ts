@@ -4,14 +4,16 @@
  */
 import { messages } from '../../engine/reply-texts.ts';
 import { isErrorReply, replyEnd } from './reply-end.ts';
+import { repliesTooLong } from './too-long-replies.ts';
 
 const zero = Buffer.from(':0\r\n');
 const unknown = Buffer.from('-UNKNOWN ');
 const refusal = new RegExp(`^(?:${messages.EXEC_BECAUSE}|-)(?=NOREPLICAS |OOM )`);
 const earlierAttempt = Buffer.from('-UNKNOWN an earlier attempt can still take effect: ');
 
+/** Whether the reply is an error after which the write can have happened. */
 export const isUnknown = (reply: Uint8Array): boolean =>
-  unknown.equals(reply.subarray(0, unknown.length));
+  unknown.equals(reply.subarray(0, unknown.length)) || repliesTooLong.equals(reply);
 
 /** Returns the error of a write whose parts have these replies. Undefined: no part has failed. */
 export function errorOfWrite(replies: readonly Uint8Array[]): Uint8Array | undefined {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import type { ClientRequest } from './client-request.ts';
 import { forwardingLimits } from './limits.ts';
 import { ReplyRoom, type Sending } from './reply-room.ts';
-import type { ClientRequest } from './request-router.ts';
 
 const mebibyte = 2 ** 20;
 const roomBytes = 8 * mebibyte;

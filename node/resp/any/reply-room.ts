@@ -6,8 +6,9 @@
  *
  * A slow client can keep a long reply for minutes. So such replies only delay other long ones.
  */
+
+import type { ClientRequest } from './client-request.ts';
 import { forwardingLimits } from './limits.ts';
-import type { ClientRequest } from './request-router.ts';
 import type { RoutedRequest } from './routed-request.ts';
 
 /** The held replies of a client that reads. */

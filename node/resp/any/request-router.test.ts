@@ -12,8 +12,9 @@ import { serverLimits } from '../../runtime/limits.ts';
 import { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
+import type { ClientRequest } from './client-request.ts';
 import type { RequestExecutor } from './request-executor.ts';
-import { type ClientRequest, RequestRouter, type RouterOptions } from './request-router.ts';
+import { RequestRouter, type RouterOptions } from './request-router.ts';
 
 let role = 'leader';
 let laterMs = 0;

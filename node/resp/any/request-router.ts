@@ -24,6 +24,7 @@ import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
 import { SlicedReads } from '../sliced-reads.ts';
+import type { ClientRequest } from './client-request.ts';
 import { IncomingRequests } from './incoming-requests.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { forwardingLimits } from './limits.ts';
@@ -34,47 +35,6 @@ import { lostTwice, mayCrash, outOfMemory, repliesLost } from './request-errors.
 import type { RequestExecutor } from './request-executor.ts';
 import { RoutedRequest } from './routed-request.ts';
 import { repliesTooLong } from './too-long-replies.ts';
-
-/** Commands of one client for one shard. */
-export interface ClientRequest {
-  /** The lowest and the highest slot of the keys. The shard can split until the request is answered. */
-  readonly firstSlot: number;
-  readonly lastSlot: number;
-  /**
-   * The node that executes the commands. Without a connection to it, there are no replies. If it refuses
-   * them until the deadline, the replies are errors. Undefined: the leader of the slots.
-   */
-  readonly node?: string | undefined;
-  /** Whole commands in the Redis protocol. */
-  readonly commands: Uint8Array;
-  /** Number of commands. */
-  readonly count: number;
-  readonly protocol: 2 | 3;
-  /** The database of all keys. */
-  readonly database: number;
-  /** The patterns of the keys that scripts can use. Undefined: all keys, or there is no script. */
-  readonly keys?: readonly string[] | undefined;
-  /** Whether a command writes. */
-  readonly writes: boolean;
-  /** The command removes all keys. It has no request ID, so `writes` is false. */
-  readonly isFlush?: boolean;
-  /** The commands are one transaction, from MULTI to EXEC. */
-  readonly isTransaction?: boolean;
-  /** Bytes that the router counts for the client already. Replies up to this length always have room. */
-  readonly heldBytes?: number;
-  /** Length of the replies that the client only gets together with those of this request. */
-  readonly collectedBytes?: number;
-  /** The client has closed its connection. */
-  readonly isGone: boolean;
-  /** The client has closed its side of the connection. Then a write doesn't wait for a leader, because a newer one can come first. */
-  readonly hasLeft?: boolean;
-  /**
-   * Called once, perhaps before `send` returns. The replies to the last commands can be missing
-   * (see `ForwardedAnswer`), and these commands were not executed. The caller
-   * releases the bytes. `isFinal`: the commands must not be sent again, also if the replies are redirects.
-   */
-  onReplies(replies: Uint8Array, isFinal?: boolean): void;
-}
 
 /** The connections to other nodes. */
 export interface RequestNetwork {
@@ -274,7 +234,7 @@ export class RequestRouter implements Forwarding {
         else this.#acceptReplies(routed, routed.qualifyReplies(replies));
         return;
       case 'no-memory':
-        this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : outOfMemory);
+        this.#fail(routed, routed.qualifyRefusal(outOfMemory));
         return;
       case 'no-room':
         this.#awaitRoom(routed, Math.max(routed.replyBytes, spareLimits.borrowingReplyBytes));
@@ -287,6 +247,7 @@ export class RequestRouter implements Forwarding {
         return;
       case 'unknown':
         routed.mayBeExecuted = true;
+        routed.hasLostAttempt = true;
         this.#retry(routed);
         return;
       case 'not-executed':
@@ -382,7 +343,7 @@ export class RequestRouter implements Forwarding {
   }
 
   #giveUp(routed: RoutedRequest): void {
-    this.#fail(routed, routed.mayBeExecuted ? routed.unknownOutcome : routed.refusal);
+    this.#fail(routed, routed.qualifyRefusal(routed.refusal));
   }
 
   /** If the writes certainly did not happen, another session can execute them. */
@@ -401,10 +362,11 @@ export class RequestRouter implements Forwarding {
   #fail(routed: RoutedRequest, error: Buffer): void {
     const { count, writes } = routed.request;
     // Reads can be for several shards, and the others may have a leader.
-    this.#end(routed, Buffer.concat(Array(count).fill(error)), writes);
+    routed.isFinal = writes;
+    this.#end(routed, Buffer.concat(Array(count).fill(error)));
   }
 
-  #end(routed: RoutedRequest, replies: Uint8Array, isFinal = false): void {
+  #end(routed: RoutedRequest, replies: Uint8Array): void {
     const { session, request, kept } = routed;
     this.#room.endAttempt(routed);
     if (kept !== undefined) this.#kept.freeReplies(kept);
@@ -414,7 +376,7 @@ export class RequestRouter implements Forwarding {
     }
     this.#room.heldBytes += replies.length;
     this.#options.spare.prepareCopy(replies.length + (request.collectedBytes ?? 0));
-    request.onReplies(replies, isFinal);
+    request.onReplies(replies, routed);
   }
 
   /** Lets other nodes stop reads whose clients have gone: it repeats their numbers without commands. */

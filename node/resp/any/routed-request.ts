@@ -5,6 +5,7 @@ import type {
   ForwardedOutcome,
   ForwardedRequest,
 } from '../../replication/peers/forwarded-messages.ts';
+import type { Attempts, ClientRequest } from './client-request.ts';
 import { markRefusalsUnknown } from './partial-writes.ts';
 import { replyEnd } from './reply-end.ts';
 import {
@@ -16,7 +17,7 @@ import {
   unknownOutcome,
 } from './request-errors.ts';
 import type { Requester } from './request-executor.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 
 const minus = 0x2d;
 
@@ -30,15 +31,17 @@ export function isRedirect(replies: Uint8Array, start: number): boolean {
 }
 
 /** A request on its way to the leader. */
-export class RoutedRequest implements ForwardedRequest, Requester {
+export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
   readonly request: ClientRequest;
   readonly sinceMs: number;
   /** At the time of the last attempt. */
   shard = 0;
   session: Session | undefined;
   number = 0;
-  /** An attempt ended without a known outcome. */
+  /** The leader may have executed the commands with the ID of this request. */
   mayBeExecuted = false;
+  hasLostAttempt: boolean;
+  isFinal = false;
   /** Length of replies that had no room. Requesting them again without room would only keep the leader busy. */
   replyBytes = 0;
   /** These replies, if the request writes. Then it isn't sent again. */
@@ -51,6 +54,7 @@ export class RoutedRequest implements ForwardedRequest, Requester {
     this.#router = router;
     this.request = request;
     this.sinceMs = sinceMs;
+    this.hasLostAttempt = request.hasLostAttempt === true;
   }
 
   get firstSlot(): number {
@@ -126,8 +130,18 @@ export class RoutedRequest implements ForwardedRequest, Requester {
    * A refusal proves nothing about an attempt without an answer. Another replica can hold its
    * entry, and commits it if it becomes the leader.
    */
+  get #canTakeEffect(): boolean {
+    return this.mayBeExecuted || this.hasLostAttempt;
+  }
+
+  /** Returns the leader's replies as the client must see them. */
   qualifyReplies(replies: Uint8Array): Uint8Array {
-    return this.mayBeExecuted && this.request.writes ? markRefusalsUnknown(replies) : replies;
+    return this.#canTakeEffect && this.request.writes ? markRefusalsUnknown(replies) : replies;
+  }
+
+  /** The same for an error of the router. */
+  qualifyRefusal(refusal: Buffer): Buffer {
+    return this.#canTakeEffect ? this.unknownOutcome : refusal;
   }
 
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void {

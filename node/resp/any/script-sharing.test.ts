@@ -5,7 +5,7 @@ import { sha1 } from '../../scripts/script-cache.ts';
 import { readReply } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
-import type { ClientRequest } from './request-router.ts';
+import type { ClientRequest } from './client-request.ts';
 import { ScriptSharing } from './script-sharing.ts';
 
 const source = 'return redis.call("INCRBY", KEYS[1], ARGV[1])';

@@ -5,9 +5,10 @@ import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import type { InputAllowance } from '../input-allowance.ts';
+import type { ClientRequest } from './client-request.ts';
 import { encodeCommand } from './encode-command.ts';
 import { forwardingLimits } from './limits.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 import { severalSlots } from './several-slots.ts';
 import { WatchedKeys } from './watched-keys.ts';
 

@@ -6,9 +6,10 @@ import { engineLimits } from '../../engine/limits.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import type { InputAllowance } from '../input-allowance.ts';
 import { inputLimits } from '../limits.ts';
+import type { ClientRequest } from './client-request.ts';
 import { encodeCommand } from './encode-command.ts';
 import { replyEnd } from './reply-end.ts';
-import type { ClientRequest, RequestRouter } from './request-router.ts';
+import type { RequestRouter } from './request-router.ts';
 
 /** Memory of a key in addition to its name. */
 const entryBytes = 64;

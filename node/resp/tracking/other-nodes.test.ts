@@ -5,7 +5,8 @@ import { readRawReply, readReply, runCommand } from '../../server/testing/expect
 import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import { type Served, serveResp } from '../../server/testing/serve-resp.ts';
-import type { ClientRequest, RequestRouter } from '../any/request-router.ts';
+import type { ClientRequest } from '../any/client-request.ts';
+import type { RequestRouter } from '../any/request-router.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
 import { NodeReaders } from './changed-keys-command.ts';
 import { OtherNodes } from './other-nodes.ts';
