@@ -16,6 +16,7 @@ import { BrokenWaiters } from './broken-waiters.ts';
 import { ClientPause } from './client-pause.ts';
 import { ClientPlaces } from './client-places.ts';
 import { Client } from './client-state.ts';
+import { ConnectionDrain } from './connection-drain.ts';
 import { answerQuestion } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
 import { InputAllowance } from './input-allowance.ts';
@@ -70,14 +71,8 @@ export class RespServer {
   #scriptSharing: ScriptSharing | undefined;
   #eventTypesSharing: EventTypesSharing | undefined;
   #external: Promise<void> | undefined;
-  #drained: (() => void) | undefined;
-  #lingerMs: number;
-  /** Until this time a node that shuts down closes no connection. */
-  #redirectsUntilMs = Number.POSITIVE_INFINITY;
-  /** Until this time a node that shuts down closes only quiet connections. */
-  #patienceUntilMs = Number.POSITIVE_INFINITY;
-  /** When the last connection was accepted, monotonic milliseconds. Used during shutdown. */
-  #acceptedMs = 0;
+  /** Set when the node shuts down. */
+  #drain: ConnectionDrain | undefined;
   /** When the next tick is due, monotonic milliseconds. */
   #tickDueMs = 0;
 
@@ -89,7 +84,6 @@ export class RespServer {
     this.#statistics = statistics;
     this.#places = new ClientPlaces(services, statistics);
     this.#times = options.times ?? serverLimits;
-    this.#lingerMs = this.#times.lingerMs;
     const bounds = options.bounds ?? smallBounds;
     const allowance = new InputAllowance({
       engine,
@@ -287,45 +281,18 @@ export class RespServer {
     for (const listeners of this.#listeners) void listeners.close();
   }
 
-  /**
-   * Closes each connection when it is quiet and has all its replies. Accepts new connections until
-   * none has arrived for a while, because closing the listener would reset those in its backlog.
-   * Resolves when no connection is left.
-   */
+  /** Closes each connection when it is quiet and has all its replies. Resolves when no connection is left. */
   async drain(): Promise<void> {
-    const nowMs = this.#services.clock.monotonicMs();
-    this.#lingerMs = serverLimits.drainLingerMs;
     this.#router?.beginDrain();
-    this.#acceptedMs = nowMs;
-    this.#redirectsUntilMs = nowMs + serverLimits.drainRedirectMs;
-    this.#patienceUntilMs = nowMs + serverLimits.drainPatienceMs;
-    await new Promise<void>((resolve) => {
-      this.#drained = resolve;
+    await new Promise<void>((onDrained) => {
+      this.#drain = new ConnectionDrain({
+        clock: this.#services.clock,
+        connections: this.#connections,
+        listeners: this.#listeners,
+        onDrained,
+      });
     });
     clearInterval(this.#timer);
-  }
-
-  /**
-   * Closes quiet connections. One that was active just now may have a command on its way, which
-   * would be lost.
-   */
-  #closeQuiet(): void {
-    const nowMs = this.#services.clock.monotonicMs();
-    const nobodyComes = nowMs - this.#acceptedMs >= serverLimits.drainQuietMs;
-    const isLate = nowMs >= this.#patienceUntilMs;
-    if (nobodyComes || isLate) this.stopAccepting();
-    for (const connection of nowMs < this.#redirectsUntilMs ? [] : this.#connections.values()) {
-      const quietMs = nowMs - connection.client.activeMs;
-      // A client that waits for a reply may get a redirect, and may send one more command here.
-      const isQuiet = connection.idle && quietMs >= serverLimits.drainQuietMs;
-      if (isQuiet || (isLate && nobodyComes)) connection.closeWhenIdle();
-    }
-    this.#checkDrained();
-  }
-
-  #checkDrained(): void {
-    const isListening = this.#listeners.some(({ listening }) => listening);
-    if (!isListening && this.#connections.size === 0) this.#drained?.();
   }
 
   /** Closes all connections at once. */
@@ -335,7 +302,7 @@ export class RespServer {
     for (const connection of this.#connections.values()) {
       connection.destroy();
     }
-    this.#checkDrained();
+    this.#drain?.checkDrained();
   }
 
   #accept(socket: Socket, entrance: Entrance): void {
@@ -380,7 +347,7 @@ export class RespServer {
     }
     this.#services.engine.allowSlices(handle);
     statistics.add('connectionsAccepted', 1);
-    this.#acceptedMs = this.#services.clock.monotonicMs();
+    this.#drain?.recordNewcomer();
     const client = new Client({
       id: statistics.nextClientId(this.#services.identity.ordinal),
       address: `${showHost(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
@@ -416,7 +383,7 @@ export class RespServer {
     this.#context.closing.delete(connection);
     this.#connections.delete(connection.client.id);
     this.#statistics.closeConnection();
-    this.#checkDrained();
+    this.#drain?.checkDrained();
   }
 
   /**
@@ -455,12 +422,10 @@ export class RespServer {
     this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();
-    if (this.#patienceUntilMs !== Number.POSITIVE_INFINITY) {
-      // After the sockets were read: a timer may be late, and new connections may wait behind it.
-      setImmediate(() => this.#closeQuiet());
-    }
+    this.#drain?.scheduleClosing();
+    const lingerMs = this.#drain === undefined ? this.#times.lingerMs : serverLimits.drainLingerMs;
     for (const connection of closing) {
-      if (nowMs - connection.closingSinceMs > this.#lingerMs && connection.unsentBytes === 0) {
+      if (nowMs - connection.closingSinceMs > lingerMs && connection.unsentBytes === 0) {
         connection.destroy();
       }
     }
