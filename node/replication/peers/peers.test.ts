@@ -115,6 +115,21 @@ describe('connections between nodes', () => {
     expect(a.peers.missingMs('demo-1')).to.equal(undefined);
   });
 
+  for (const ending of ['reconnect', Symbol.dispose] as const) {
+    it(`are not offered for new requests while their end is reported: ${String(ending)}`, async () => {
+      const [a, b] = [start('demo-0', 'a'), start('demo-1', 'b')];
+      a.peers.setAddresses(new Map([['demo-1', await b.listen()]]));
+      await a.saw('demo-1/b up');
+      const states: object[] = [];
+      a.onClosed = () => {
+        const isOffered = a.peers.connectionTo('demo-1') !== undefined;
+        states.push({ isOffered, isMissing: a.peers.missingMs('demo-1') !== undefined });
+      };
+      a.peers[ending]();
+      expect(states).to.deep.equal([{ isOffered: false, isMissing: true }]);
+    });
+  }
+
   it('report at once that a process has ended, and that another one has started', async () => {
     const a = start('demo-0', 'a');
     const b = start('demo-1', 'b');

@@ -352,13 +352,17 @@ export class Peers implements Disposable {
   }
 
   #onClosed(connection: PeerConnection): void {
-    this.#options.onClosed(connection);
     const node = this.#nodes.get(nodeOf(connection.peer));
-    if (node?.up !== connection || this.#closed) return;
-    node.up = undefined;
-    this.#options.onPeer(connection.peer, 'down');
     const nowMs = this.#options.scheduler.nowMs();
-    node.missingSinceMs = nowMs;
+    const wasUp = node?.up === connection;
+    // Clients can continue inside of `onClosed`. A request on this connection would never get an answer.
+    if (wasUp) {
+      node.up = undefined;
+      node.missingSinceMs = nowMs;
+    }
+    this.#options.onClosed(connection);
+    if (!wasUp || this.#closed) return;
+    this.#options.onPeer(connection.peer, 'down');
     if (connection.isBroken) node.mistrust.broke(nowMs);
     this.#dialSoon(node, node.mistrust.waitMs(nowMs));
   }

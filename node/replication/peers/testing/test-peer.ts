@@ -26,6 +26,7 @@ export class TestPeer implements Disposable {
   readonly events: string[] = [];
   readonly received: number[] = [];
   readonly refusals: PeerRefusal[] = [];
+  onClosed = (): void => {};
   #changed = Promise.withResolvers<void>();
 
   constructor(
@@ -68,7 +69,7 @@ export class TestPeer implements Disposable {
       unsentBytesMax: 2 ** 25,
       onPeer: (peer, state) => this.#recordEvent(`${peer} ${state}`),
       onRefused,
-      onClosed: () => {},
+      onClosed: () => this.onClosed(),
     });
   }
 
