@@ -13,7 +13,9 @@ export interface Clock {
  * offset is added.
  */
 export function systemClock(): Clock {
-  const offset = Number(process.hrtime.bigint()) / 1e6 - performance.now();
+  const measureOffset = (): number => Number(process.hrtime.bigint()) / 1e6 - performance.now();
+  // An interruption between the two readings lowers the result. The thread would then trust promises for too long.
+  const offset = Math.max(measureOffset(), measureOffset(), measureOffset(), measureOffset());
   return {
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now() + offset,
