@@ -10,7 +10,7 @@ function clocks() {
   const options = { wallMs: () => clock.wall, monotonicMs: () => clock.monotonic };
   const time = new ShardTime({
     ...options,
-    offset: makeShardTime(options),
+    offsets: makeShardTime(options),
     onTrouble: (message) => troubles.push(message),
   });
   return {
@@ -60,12 +60,51 @@ describe('ShardTime', () => {
     expect(time.nowMs()).to.equal(clock.wall);
   });
 
+  it('does not fall at a correction, however long ago the last one was', () => {
+    const { clock, time } = clocks();
+    clock.wall -= day;
+    for (const ms of [200, 60_000, 1, 200]) {
+      clock.monotonic += ms;
+      const before = time.nowMs();
+      time.adjust();
+      expect(time.nowMs()).to.equal(before);
+    }
+  });
+
+  it('has other microseconds for each command, also while it is corrected', () => {
+    for (const jumpMs of [0, -3, -day, day]) {
+      const { clock, time } = clocks();
+      const startMs = clock.wall + jumpMs;
+      const steps = Array.from({ length: 100_000 }, (_, step) => {
+        const before = time.nowMicroseconds();
+        clock.monotonic += 0.007;
+        clock.wall = Math.floor(startMs + step * 0.007);
+        if (step % 9_999 === 0) time.adjust();
+        return time.nowMicroseconds() - before;
+      });
+      expect(steps.filter((microseconds) => microseconds < 6)).to.deep.equal([]);
+      expect(Math.floor(time.nowMicroseconds() / 1000)).to.equal(time.nowMs());
+    }
+  });
+
   it('is never behind the time of a leader', () => {
     const { clock, time } = clocks();
     time.followLeader('demo-1', clock.wall + 700);
     expect(time.nowMs()).to.equal(clock.wall + 700);
     time.followLeader('demo-1', clock.wall - 700);
     expect(time.nowMs()).to.equal(clock.wall + 700);
+  });
+
+  it('still follows a correction while leaders follow each other', () => {
+    const nodes = [clocks(), clocks(), clocks()];
+    for (const { clock } of nodes) clock.wall -= 500;
+    for (let beat = 0; beat < 600; beat++) {
+      for (const node of nodes) node.pass(100);
+      for (const leader of nodes) {
+        for (const { time } of nodes) time.followLeader('demo-1', leader.time.nowMs());
+      }
+    }
+    for (const { clock, time } of nodes) expect(time.nowMs()).to.equal(clock.wall);
   });
 
   it('ignores a leader that is a day ahead', () => {

@@ -6,7 +6,8 @@
  * expire keys. A metric and a log message report the difference.
  *
  * All threads read it as the monotonic clock plus an offset in shared memory. Only the replication
- * home changes the offset.
+ * home changes the offset. A lower offset doesn't set the time back: the time runs slower until it has
+ * reached that offset.
  */
 
 import { limits } from './limits.ts';
@@ -16,19 +17,25 @@ export interface ShardTimeOptions {
   readonly wallMs: () => number;
   /** All threads must use the same monotonic clock. */
   readonly monotonicMs: () => number;
-  /** One number in shared memory. */
-  readonly offset: Float64Array;
+  /** Made by `makeShardTime`. */
+  readonly offsets: Float64Array;
   /** Called when the wall clock has jumped, or when a peer's time is ignored. */
   readonly onTrouble: (message: string) => void;
 }
 
-/** Creates the shared offset. Call this before any thread starts. */
+/** The time is the later one of two clocks. These are the indexes of their offsets. */
+const target = 0;
+const slow = 1;
+const slowRate = 1 - limits.clockSlew;
+
+/** Creates the shared offsets. Call this before any thread starts. */
 export function makeShardTime(
   clock: Pick<ShardTimeOptions, 'wallMs' | 'monotonicMs'>,
 ): Float64Array {
-  const offset = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
-  offset[0] = clock.wallMs() - clock.monotonicMs();
-  return offset;
+  const offsets = new Float64Array(new SharedArrayBuffer(2 * Float64Array.BYTES_PER_ELEMENT));
+  offsets[target] = clock.wallMs() - clock.monotonicMs();
+  offsets[slow] = Number.NEGATIVE_INFINITY;
+  return offsets;
 }
 
 export class ShardTime {
@@ -46,7 +53,12 @@ export class ShardTime {
 
   /** Whole milliseconds since 1970. */
   nowMs(): number {
-    return Math.floor(this.#options.monotonicMs() + this.#offset);
+    return Math.floor(this.#timeAt(this.#options.monotonicMs()));
+  }
+
+  /** Whole microseconds since 1970, for TIME. Rate limiters use them as the name of a request, so they must not stall. */
+  nowMicroseconds(): number {
+    return Math.floor(this.#timeAt(this.#options.monotonicMs()) * 1000);
   }
 
   /** Milliseconds by which the wall clock is ahead of this time. */
@@ -65,7 +77,7 @@ export class ShardTime {
     const most = (nowMs - this.#adjustedMs) * limits.clockSlew;
     this.#adjustedMs = nowMs;
     const behindMs = this.behindMs;
-    this.#move(Math.max(-most, Math.min(most, behindMs)));
+    this.#moveClocks({ slowMs: 0, targetMs: Math.max(-most, Math.min(most, behindMs)) });
     const apart = Math.abs(behindMs) > limits.clockApartMs;
     if (apart && !this.#apart) {
       onTrouble(
@@ -77,10 +89,12 @@ export class ShardTime {
 
   /** Follows the time that a leader has sent, so that this node is never behind when it leads. */
   followLeader(node: string, clockMs: number): void {
-    const aheadMs = clockMs - this.#options.monotonicMs() - this.#offset;
+    const nowMs = this.#options.monotonicMs();
+    const aheadMs = clockMs - this.#timeAt(nowMs);
     if (aheadMs <= limits.clockBelievedMs) {
       this.#ignored.delete(node);
-      if (aheadMs > 0) this.#move(aheadMs);
+      // An unfinished correction continues. Otherwise leaders would undo each other's corrections.
+      if (aheadMs > 0) this.#moveClocks({ slowMs: aheadMs, targetMs: aheadMs });
     } else if (!this.#ignored.has(node)) {
       this.#ignored.add(node);
       this.#options.onTrouble(
@@ -90,11 +104,20 @@ export class ShardTime {
   }
 
   get #offset(): number {
-    return this.#options.offset[0] ?? 0;
+    return this.#options.offsets[target] ?? 0;
   }
 
-  #move(byMs: number): void {
-    // Only one thread writes. The others see the old or the new number.
-    this.#options.offset[0] = this.#offset + byMs;
+  #timeAt(monotonicMs: number): number {
+    const targetMs = monotonicMs + this.#offset;
+    return Math.max(targetMs, monotonicMs * slowRate + (this.#options.offsets[slow] ?? 0));
+  }
+
+  /** Restarts the slow clock `slowMs` after the current time, and adds `targetMs` to the other one. */
+  #moveClocks({ slowMs, targetMs }: { slowMs: number; targetMs: number }): void {
+    const { offsets, monotonicMs } = this.#options;
+    const nowMs = monotonicMs();
+    // Only one thread writes. The others read in the opposite order, so a lower target has its slow clock.
+    offsets[slow] = this.#timeAt(nowMs) + slowMs - nowMs * slowRate;
+    offsets[target] = this.#offset + targetMs;
   }
 }

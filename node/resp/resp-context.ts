@@ -96,6 +96,8 @@ export interface ConnectionContext {
 export interface Services {
   readonly engine: Engine;
   readonly clock: Clock;
+  /** The time of `clock.nowMs` in whole microseconds. */
+  readonly nowMicroseconds: () => number;
   readonly identity: NodeIdentity;
   readonly topology: TopologySource;
   readonly statistics: ProcessStatistics;

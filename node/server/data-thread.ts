@@ -85,7 +85,7 @@ class DataThread {
     this.#time = new ShardTime({
       wallMs: wall.nowMs,
       monotonicMs: wall.monotonicMs,
-      offset: start.shardTime,
+      offsets: start.shardTime,
       onTrouble: (message) => this.#log.error({}, message),
     });
     const clock = { nowMs: () => this.#time.nowMs(), monotonicMs: wall.monotonicMs };
@@ -98,6 +98,7 @@ class DataThread {
     const batches = new Batches({ engine, onGathered: (shard) => this.#onGathered(shard) });
     this.#services = makeServices(start, {
       ...{ engine, batches, clock, topology: this.#topology, log: this.#log },
+      nowMicroseconds: () => this.#time.nowMicroseconds(),
       settings: () => this.#settings,
       ask: (question) => this.#questions.askThreads(question),
     });

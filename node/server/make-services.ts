@@ -9,7 +9,6 @@ import { SlowLog } from '../resp/slow-log.ts';
 import { Tracking } from '../resp/tracking/tracking.ts';
 import { ClientTime } from '../runtime/client-time.ts';
 import type { Logger } from '../runtime/log.ts';
-import { readMicroseconds } from '../runtime/precise-time.ts';
 import { Rates } from '../runtime/rates.ts';
 import { ProcessStatistics } from '../runtime/statistics.ts';
 import { Turn } from '../runtime/turn.ts';
@@ -18,13 +17,16 @@ import type { ThreadStart } from './thread-messages.ts';
 
 /** The parts that the thread creates or updates itself. */
 interface ThreadParts
-  extends Pick<Services, 'engine' | 'batches' | 'clock' | 'topology' | 'settings' | 'ask'> {
+  extends Pick<
+    Services,
+    'engine' | 'batches' | 'clock' | 'nowMicroseconds' | 'topology' | 'settings' | 'ask'
+  > {
   readonly log: Logger;
 }
 
 export function makeServices(
   start: ThreadStart,
-  { engine, batches, clock, topology, settings, ask, log }: ThreadParts,
+  { engine, batches, clock, nowMicroseconds, topology, settings, ask, log }: ThreadParts,
 ): Services {
   const { identity, thread, threads } = start;
   const turn = new Turn();
@@ -49,6 +51,7 @@ export function makeServices(
       ...{ engine, pubsub, time, setting: start.settings.notifyKeyspaceEvents },
     }),
     clock,
+    nowMicroseconds,
     identity,
     topology,
     statistics,
@@ -59,7 +62,7 @@ export function makeServices(
       engine,
       memory: start.scripts,
       limitFactor: start.settings.scriptLimitFactor,
-      nowMicroseconds: () => readMicroseconds(clock),
+      nowMicroseconds,
       log: (isWarning, message) => log[isWarning ? 'warn' : 'info']({}, message),
       count: (name) => row?.add(name, 1),
     }),

@@ -36,7 +36,7 @@ export interface ThreadStart {
   /** The scripts that the node knows. */
   readonly scripts: SharedArrayBuffer;
   readonly startedMs: number;
-  /** The shared offset of shard time, by which keys expire (`replication/shard-time.ts`). */
+  /** The shared offsets of shard time, by which keys expire (`replication/shard-time.ts`). */
   readonly shardTime: Float64Array;
   /** Only the replication home has one. */
   readonly link: HostLink | undefined;

@@ -123,13 +123,14 @@ describe('RESET, QUIT, SELECT, READONLY, READWRITE, ASKING, TIME', () => {
       expect(await runCommand(client, 'CLIENT', 'INFO')).to.contain(' flags=N ');
     }));
 
-  it('TIME is the clock of the node', () =>
-    withClient(async (client) => {
-      const before = Math.floor(Date.now() / 1000);
+  it('TIME is the clock of the node', () => {
+    const before = Math.floor(Date.now() / 1000);
+    return withClient(async (client) => {
       const [seconds, microseconds] = (await runCommand(client, 'TIME')) as [string, string];
       expect(Number(seconds)).to.be.within(before, Date.now() / 1000);
       expect(Number(microseconds)).to.be.within(0, 999_999);
-    }));
+    });
+  });
 
   it('TIME has microseconds, also in scripts, and never falls', () =>
     withClient(async (client) => {

@@ -1,5 +1,4 @@
 /** Short commands that concern the connection as a whole. */
-import { readMicroseconds } from '../../runtime/precise-time.ts';
 import { parseInteger, type ServerCommand } from './command.ts';
 import { findDatabaseProblem } from './other-databases.ts';
 
@@ -80,7 +79,7 @@ export const time: ServerCommand = {
   name: 'TIME',
   arity: 1,
   run: ({ services, reply }) => {
-    const now = readMicroseconds(services.clock);
+    const now = services.nowMicroseconds();
     reply.bulks([String(Math.floor(now / 1e6)), String(now % 1e6)]);
   },
 };

@@ -26,7 +26,6 @@ import { TopologyHolder } from '../../resp/topology-holder.ts';
 import { Tracking } from '../../resp/tracking/tracking.ts';
 import { ClientTime } from '../../runtime/client-time.ts';
 import { type Clock, systemClock } from '../../runtime/clock.ts';
-import { readMicroseconds } from '../../runtime/precise-time.ts';
 import { Rates } from '../../runtime/rates.ts';
 import { makeStatistics, ProcessStatistics } from '../../runtime/statistics.ts';
 import type { Address, NodeIdentity, Topology } from '../../runtime/topology.ts';
@@ -100,6 +99,8 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
   const port = threads > 1 ? await freePort() : 0;
   const identity = identityAt({ host: '127.0.0.1', port });
   const clock = systemClock();
+  const offsetMs = clock.nowMs() - clock.monotonicMs();
+  const nowMicroseconds = (): number => Math.floor((clock.monotonicMs() + offsetMs) * 1000);
   const scripts = makeScriptMemory();
   const mesh = makeThreadMesh(threads);
   const all = engines.map((own, thread): Services => {
@@ -113,7 +114,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       Promise.all(servers.map((server) => server.answerQuestion(question)));
     return {
       engine: own,
-      ...{ batches, clock, turn, time },
+      ...{ batches, clock, nowMicroseconds, turn, time },
       pubsub,
       identity,
       topology,
@@ -124,7 +125,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       scripts: new ScriptRunner({
         engine: own,
         memory: scripts,
-        nowMicroseconds: () => readMicroseconds(clock),
+        nowMicroseconds,
         count: (name) => statistics.rows[thread]?.add(name, 1),
       }),
       infoBaseline: new InfoBaseline(),
