@@ -301,6 +301,7 @@ export class Introduction {
   }): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#held = nothing;
     // The kernel still sends the bytes that it already has.
     const socket = this.#socket ?? this.#options.socket;
     socket.destroy();

@@ -145,11 +145,17 @@ export class TcpTransport implements PeerTransport {
     readonly patienceMs: number;
   }): Introduction {
     const { self, scheduler } = this.#options;
+    let cancelDeadline = (): void => {};
     const introduction = new Introduction({
       ...{ ...options, self, keys: this.#keys },
       acceptsTls: this.#tls !== undefined,
+      onFailed: (...reasons) => {
+        // The timer would keep the memory of a connection that no bound counts any more.
+        cancelDeadline();
+        options.onFailed(...reasons);
+      },
     });
-    scheduler.after(patienceMs, () => introduction.close());
+    cancelDeadline = scheduler.after(patienceMs, () => introduction.close());
     return introduction;
   }
 
