@@ -168,15 +168,18 @@ export class ShardBatches {
    */
   setReplicated(replicated: boolean): boolean {
     if (this.#replicated === replicated) return true;
-    const { shard, engine } = this.#options;
+    const { shard, engine, onResolved } = this.#options;
     if (!replicated && !this.#commitAlone()) return false;
-    if (!engine.setReplicated(shard, replicated)) return false;
-    this.#replicated = replicated;
-    return true;
+    if (engine.setReplicated(shard, replicated)) this.#replicated = replicated;
+    // Clients can continue inside of `onResolved`. Before the switch, each next write would prevent it again.
+    const committed = this.#alone;
+    this.#alone = undefined;
+    if (committed !== undefined) onResolved(committed, 'committed');
+    return this.#replicated === replicated;
   }
 
   #commitAlone(): boolean {
-    const { shard, engine, scheduler, wallMs, onSealed, onResolved } = this.#options;
+    const { shard, engine, scheduler, wallMs, onSealed } = this.#options;
     const sealed = engine.seal(shard);
     if (sealed === 'busy') return false;
     if (sealed !== undefined) {
@@ -186,8 +189,6 @@ export class ShardBatches {
     }
     if (!engine.commit(shard)) return false;
     this.#sessions.commitAlone(wallMs());
-    if (this.#alone !== undefined) onResolved(this.#alone, 'committed');
-    this.#alone = undefined;
     return true;
   }
 }
