@@ -1,8 +1,8 @@
 /**
  * The time that decides when keys expire.
  *
- * It never runs backwards, not even after a failover: a leader sends its time with its heartbeats,
- * and its followers are never behind it. It follows the wall clock slowly, so a wrong clock doesn't
+ * It doesn't run backwards. A leader sends its time with its heartbeats, so its followers are only
+ * behind by their delay and a few milliseconds. A failover takes longer. It follows the wall clock slowly, so a wrong clock doesn't
  * expire keys. A metric and a log message report the difference.
  *
  * All threads read it as the monotonic clock plus an offset in shared memory. Only the replication
@@ -117,6 +117,7 @@ export class ShardTime {
     const { offsets, monotonicMs } = this.#options;
     const nowMs = monotonicMs();
     // Only one thread writes. The others read in the opposite order, so a lower target has its slow clock.
+    // If this thread is interrupted here, their time can fall by a hundredth of the interruption.
     offsets[slow] = this.#timeAt(nowMs) + slowMs - nowMs * slowRate;
     offsets[target] = this.#offset + targetMs;
   }

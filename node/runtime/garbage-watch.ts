@@ -8,7 +8,7 @@ import type { SpareMemory } from './spare-memory.ts';
 
 /** Keeps the garbage of this thread out of the reserve, until the thread ends. Returns the check for further calls. */
 export function watchGarbage(spare: SpareMemory): () => void {
-  const check = makeGarbageCheck(spare, measureThread);
+  const check = makeGarbageCheck(spare);
   setInterval(check, spareLimits.garbageCheckMs).unref();
   return check;
 }
@@ -16,7 +16,7 @@ export function watchGarbage(spare: SpareMemory): () => void {
 /** Returns a check that does nothing unless the thread has grown. So a node that is only full has no pauses. */
 export function makeGarbageCheck(
   spare: Pick<SpareMemory, 'keepReserve' | 'collections'>,
-  measureBytes: () => number,
+  measureBytes: () => number = measureThread,
 ): () => void {
   let leastBytes = measureBytes();
   return () => {

@@ -44,6 +44,7 @@ import type { NodeAddresses, Topology } from '../runtime/topology.ts';
 import { threadMicroseconds } from '../scripts/processor-time.ts';
 import { inputMeter } from '../sockets/input-meter.ts';
 import { Evictor } from './evictor.ts';
+import { processLimits } from './limits.ts';
 import { makeServices } from './make-services.ts';
 import { makeVolume } from './make-volume.ts';
 import { watchPauses } from './pause-watch.ts';
@@ -129,6 +130,7 @@ class DataThread {
         },
       });
       this.#host = host;
+      setInterval(() => this.#time.adjust(), processLimits.clockCheckMs).unref();
       pubsub.network = host.network;
       if (host.network !== undefined) {
         host.network.onPublication = (publication) => pubsub.receiveFromNode(publication);

@@ -10,6 +10,8 @@ export const processLimits = {
   loggedPauseShare: 0.5,
   /** How often it looks for a pause. Longer: the logged figures include more of the time before the pause. */
   pauseCheckMs: 100,
+  /** Time between two corrections of the time of expiry, if no heartbeat causes one. Longer: it jumps further ahead. */
+  clockCheckMs: 1_000,
   /**
    * Young generation of a data thread's heap. Under load, V8 lets it grow to several times this
    * size and keeps the memory. With a million keys, that costs 20 bytes for each key. Smaller: more

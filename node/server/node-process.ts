@@ -31,13 +31,16 @@ import { makeThreadLinks, replicationHome, type ThreadLinks } from '../replicati
 import { type MeshPorts, makeThreadMesh } from '../resp/pubsub/thread-mesh.ts';
 import { checkPorts } from '../runtime/check-ports.ts';
 import { systemClock } from '../runtime/clock.ts';
+import { makeGarbageCheck } from '../runtime/garbage-watch.ts';
 import { type Histograms, requestHistograms } from '../runtime/histograms.ts';
 import { ledShards } from '../runtime/led-shards.ts';
 import { LoadMeter, processCpuSeconds } from '../runtime/load-meter.ts';
 import type { Logger } from '../runtime/log.ts';
 import { type LoopDelay, watchLoopDelay } from '../runtime/loop-delay.ts';
+import { observeProcessMemory } from '../runtime/process-memory.ts';
 import { schedulerOn } from '../runtime/scheduler.ts';
 import { reservedConnections } from '../runtime/serving-memory.ts';
+import { SpareMemory } from '../runtime/spare-memory.ts';
 import { makeStatistics, ProcessStatistics } from '../runtime/statistics.ts';
 import type { NodeIdentity } from '../runtime/topology.ts';
 import { makeScriptMemory } from '../scripts/shared-scripts.ts';
@@ -104,6 +107,9 @@ export class NodeProcess {
     const address = { host, port: configuration.metricsPort };
     const sources = node.#metricsServerSources();
     node.#metrics = await startMetricsServer(sources, address, configuration.certificates);
+    // Only connections to this port let strangers leave garbage in the main thread.
+    const memory = observeProcessMemory(configuration.budget.memoryLimitBytes);
+    node.#metrics.http.on('connection', makeGarbageCheck(new SpareMemory(memory, node.#clock)));
     await node.#threads.listening;
     node.#listening = true;
     return node;
