@@ -8,8 +8,9 @@
 import type { ByteSocket, SocketListener } from '../sockets/byte-socket.ts';
 import { limits } from '../sockets/limits.ts';
 import { StreamSocket } from '../sockets/stream-socket.ts';
-import { InputSpool, type SpoolMemory } from './input-spool.ts';
+import { InputSpool } from './input-spool.ts';
 import { inputLimits } from './limits.ts';
+import type { SpoolMemory } from './spool-memory.ts';
 
 export class SpoolingSocket implements ByteSocket, SocketListener {
   readonly #socket: ByteSocket;

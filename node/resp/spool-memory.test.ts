@@ -2,8 +2,9 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeStatistics, ProcessStatistics } from '../runtime/statistics.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
-import { InputSpool, SpoolMemory } from './input-spool.ts';
+import { InputSpool } from './input-spool.ts';
 import { inputLimits } from './limits.ts';
+import { SpoolMemory } from './spool-memory.ts';
 
 describe('spools whose room is needed for data', () => {
   it('cost the largest one its connection, after some time', async () => {
