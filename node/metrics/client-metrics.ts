@@ -98,6 +98,14 @@ export const clientMetrics: readonly MetricDefinition[] = [
     name: 'rdb_repeated_requests_total',
     help: 'Attempts of such requests that must be repeated, because the shard had no leader or the node had no room for the replies.',
   }),
+  threadGauge('forwardingRoomBytes', {
+    name: 'rdb_forwarding_room_bytes',
+    help: 'Used bytes of the room and the reserve for commands that wait for their replies on the port any. An excess does not count. They are a part of the kind input of rdb_memory_bytes.',
+  }),
+  threadGauge('spooledBytes', {
+    name: 'rdb_spooled_bytes',
+    help: 'Memory for the commands of long pipelines whose clients do not read yet. It is a part of the kind used of rdb_memory_bytes.',
+  }),
   threadCounter('droppedMessages', {
     name: 'rdb_dropped_messages_total',
     help: 'Messages of publish/subscribe between nodes that were dropped, because a node or its subscribers took them too slowly.',

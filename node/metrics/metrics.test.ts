@@ -3,6 +3,7 @@ import { describe, it } from 'mocha';
 import { Histograms } from '../runtime/histograms.ts';
 import { requestBuckets } from '../runtime/limits.ts';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
+import { serveAny } from '../server/testing/serve-any.ts';
 import { type Served, serveResp } from '../server/testing/serve-resp.ts';
 import { exposeMetrics } from './exposition.ts';
 import type { MetricSources } from './metric-definition.ts';
@@ -41,6 +42,12 @@ function sources(served: Served, change: Partial<MetricSources> = {}): MetricSou
     kubernetesRequests,
     ...change,
   };
+}
+
+async function readGauge(served: Served, name: string): Promise<number> {
+  await new Promise(setImmediate);
+  const { body } = await exposeMetrics(sources(served), false);
+  return Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(body)?.[1] ?? expect.fail(`no ${name}`));
 }
 
 describe('metrics', () => {
@@ -112,6 +119,35 @@ describe('metrics', () => {
     await producer.expect(['RPUSH', 'jobs', 'a'], ':1\r\n');
     expect(await worker.line()).to.equal('*2');
     expect(await readPage()).to.contain('rdb_blocked_connections 0\n');
+  });
+
+  it('show the spool of a client that does not read, until it leaves', async () => {
+    await using served = await serveResp();
+    await using client = await RawClient.connect(served.port);
+    const readBytes = () => readGauge(served, 'rdb_spooled_bytes');
+    await client.expect(['SET', 'a', 'x'.repeat(100_000)], '+OK\r\n');
+    expect(await readBytes()).to.equal(0);
+    client.socket.pause();
+    client.send(Buffer.concat(Array(100_000).fill(encode(['GET', 'a']))));
+    while ((await readBytes()) < 1_000_000);
+    client.socket.resetAndDestroy();
+    while ((await readBytes()) > 0);
+  });
+
+  it('show the forwarding room of a command until its leader answers', async () => {
+    await using served = await serveAny(2, { shards: 2 });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    const readBytes = () => readGauge(served.nodes[0] as Served, 'rdb_forwarding_room_bytes');
+    const leader = served.routers[1] ?? expect.fail('no leader');
+    const onRequest = leader.onRequest.bind(leader);
+    const resumed = Promise.withResolvers<void>();
+    leader.onRequest = (...request) => void resumed.promise.then(() => onRequest(...request));
+    expect(await readBytes()).to.equal(0);
+    client.command('SET', 'a', 'x'.repeat(100_000));
+    while ((await readBytes()) < 100_000);
+    resumed.resolve();
+    expect(await client.line()).to.equal('+OK');
+    expect(await readBytes()).to.equal(0);
   });
 
   it('count each command of a pipeline, and slow ones after their end', async () => {

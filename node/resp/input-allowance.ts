@@ -108,6 +108,7 @@ export class InputAllowance {
   /** Counts heap that `ForwardingRoom` bounds. Negative bytes give it back. */
   countForwarded(bytes: number): void {
     this.#count('heap', bytes);
+    this.#options.statistics.add('forwardingRoomBytes', bytes);
   }
 
   /**

@@ -41,6 +41,7 @@ export const counterNames = [
   'forwardedRequests',
   'repeatedRequests',
   'forwardedReplyBytes',
+  'forwardingRoomBytes',
   /** Messages of publish/subscribe that were given to threads, and those that their clients have. */
   'queuedBytes',
   'deliveredBytes',
