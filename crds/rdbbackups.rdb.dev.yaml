@@ -249,6 +249,9 @@ spec:
                 job:
                   description: The last Job. `kubectl logs job/NAME` shows its log, while the Job exists.
                   type: string
+                pendingJob:
+                  description: A Job that was deleted before it could start. The operator creates it again when the backup can begin.
+                  type: string
                 conditions:
                   description: >-
                     BackedUp and Running. docs/rdbbackup.md explains each reason.

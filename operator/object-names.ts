@@ -25,6 +25,8 @@ export const annotations = {
    * ConfigMap at once.
    */
   settings: 'rdb.dev/settings-hash',
+  /** On the Job of a backup: the place to which it writes, because `spec.to` can change meanwhile. */
+  store: 'rdb.dev/store',
   /** On the pod of an import: `true` if the cluster should take over, `accept-missing` if even with missing data. */
   cutOver: 'rdb.dev/cut-over',
   /** On claims: UID of the cluster whose data the volume has. */

@@ -55,7 +55,7 @@ describe('Dockerfile', () => {
     const server = { name: 'old-redis', key: 'url' };
     const file = { claimName: 'dumps', path: 'dump.rdb' };
     const objects = [
-      buildBackupJob(cluster, backup, { image: 'rdb', dueMs: 0 }),
+      buildBackupJob(cluster, backup, { image: 'rdb', name: 'backup' }),
       buildRestoreJob(cluster, source, 'rdb'),
       ...[{ server }, { file }].map((source) => {
         const spec = { cluster: 'demo', cutOver: false, ...source };

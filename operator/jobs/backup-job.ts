@@ -1,21 +1,25 @@
 /** Builds the Jobs of an RDbBackup, and the one of `spec.restoreFrom`. */
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { objectNames } from '../object-names.ts';
+import { annotations, objectNames } from '../object-names.ts';
 import type { BackupStore, RDbCluster, SecretEntry } from '../rdbcluster.ts';
 import { buildOwnedObject, ownerReference } from '../specs/owned-object.ts';
 import { buildJobSpec, resultFile } from './job-pod.ts';
 import type { RDbBackup } from './rdbbackup.ts';
-import { accessStore } from './store-access.ts';
+import { accessStore, storeKey } from './store-access.ts';
 
 /**
  * `dueMs`: the time for which the backup was planned, in milliseconds since 1970. It is a part of the
  * name, so an operator with old caches can't start the same backup twice.
  */
+export function backupJobName(backup: RDbBackup, dueMs: number): string {
+  return `${backup.metadata.name}-${Math.floor(dueMs / 60_000)}`;
+}
+
 export function buildBackupJob(
   cluster: RDbCluster,
   backup: RDbBackup,
-  { image, dueMs }: { readonly image: string; readonly dueMs: number },
+  { image, name }: { readonly image: string; readonly name: string },
 ): KubernetesObject {
   const { to, keep, encryptionKey } = backup.spec;
   const { address, program } = accessStore(to, encryptionKey);
@@ -25,7 +29,8 @@ export function buildBackupJob(
   return buildOwnedObject(cluster, {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    name: `${backup.metadata.name}-${Math.floor(dueMs / 60_000)}`,
+    name,
+    annotations: { [annotations.store]: storeKey(to) },
     component: 'backup',
     owner: ownerReference(backup),
     body: { spec: { ...job, activeDeadlineSeconds: limits.backupSeconds } },

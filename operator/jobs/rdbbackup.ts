@@ -42,6 +42,8 @@ export interface RDbBackupStatus {
   readonly nextTime?: string;
   /** The newest Job. */
   readonly job?: string;
+  /** A Job that was deleted before it could start, until the operator has created it again. */
+  readonly pendingJob?: string;
   readonly conditions?: readonly Condition[];
 }
 
@@ -85,5 +87,6 @@ export const backupStatusFields = {
   lastStartTime: true,
   nextTime: true,
   job: true,
+  pendingJob: true,
   conditions: true,
 } as const satisfies Fields<RDbBackupStatus>;

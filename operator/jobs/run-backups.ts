@@ -20,7 +20,7 @@ import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { ledShards } from '../plan/serving-copies.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
-import { buildBackupJob } from './backup-job.ts';
+import { backupJobName, buildBackupJob } from './backup-job.ts';
 import { backupCondition } from './backup-reasons.ts';
 import { hasLoginsOfJobs } from './job-pod.ts';
 import { createdMs, type JobState, readJobState } from './job-state.ts';
@@ -44,6 +44,8 @@ interface ObservedBackup {
   readonly results: BackupResults;
   /** The Job that is not complete. */
   readonly running: JobState | undefined;
+  /** The name of a Job that was deleted before it could start. Its backup is still due. */
+  readonly pendingJob: string | undefined;
 }
 
 export async function runBackups(context: Context, view: View): Promise<void> {
@@ -65,7 +67,7 @@ export async function runBackups(context: Context, view: View): Promise<void> {
 export async function endBackups(tools: Tools, view: View, key: ObjectKey): Promise<void> {
   const backups = await observeBackups(tools, view, key);
   const text = `RDbCluster ${key.name} does not exist in this namespace: create it, or delete this RDbBackup`;
-  for (const { backup, jobs, states, results } of backups) {
+  for (const { backup, jobs, states, results, pendingJob } of backups) {
     const unfinished = jobs.filter((_, index) => states[index]?.kind === 'running');
     const time = timeText(tools.nowMs());
     const { lastStartTime } = backup.status ?? {};
@@ -73,6 +75,7 @@ export async function endBackups(tools: Tools, view: View, key: ObjectKey): Prom
       ...results,
       ...(unfinished.length > 0 && { lastFailure: { time, reason: 'the cluster was deleted' } }),
       ...(lastStartTime === undefined ? {} : { lastStartTime }),
+      ...(pendingJob === undefined ? {} : { pendingJob }),
       running: backupCondition('Running', 'ClusterMissing', text),
     });
     for (const job of unfinished) await deleteJob(tools, job);
@@ -95,14 +98,12 @@ async function observeBackups(
   return await Promise.all(
     backups.map(async (backup) => {
       const cached = jobs.filter((job) => controllerOf(job)?.uid === backup.metadata.uid);
-      const { job, ...lost } = await findRunningJob(tools, backup, cached);
-      const own = [...cached, ...(job === undefined ? [] : [job])].sort(
-        (left, right) => createdMs(right) - createdMs(left),
-      );
+      const { current, pendingJob, ...lost } = await confirmJobs(tools, backup, cached);
+      const own = current.toSorted((left, right) => createdMs(right) - createdMs(left));
       const states = own.map((one) => readJobState(one, pods));
       const running = states.find(({ kind }) => kind === 'running');
       const results = { ...readResults(backup.status ?? {}, states), ...lost };
-      return { backup, jobs: own, states, running, results };
+      return { backup, jobs: own, states, running, results, pendingJob };
     }),
   );
 }
@@ -111,24 +112,35 @@ async function observeBackups(
 const orderOf = ({ metadata }: RDbBackup): string =>
   `${metadata.creationTimestamp} ${metadata.name}`;
 
+const reportedReason = ({ status }: RDbBackup): string | undefined =>
+  status?.conditions?.find(({ type }) => type === 'Running')?.reason;
+
+interface ConfirmedJobs {
+  readonly current: readonly KubernetesObject[];
+  readonly pendingJob?: string;
+  readonly lastFailure?: BackupFailure;
+}
+
 /**
- * Looks for the running Job of the status if the cache lacks it. Either the cache lags behind its creation, or
- * somebody has deleted it. Then nothing else shows that the backup has failed.
+ * Reads the unfinished Job of the status from the API server, if the cache can lag behind its creation or replacement.
+ * If it is gone, nothing else shows that its backup has failed, or is still due.
  */
-async function findRunningJob(
+async function confirmJobs(
   tools: Tools,
-  { metadata, status }: RDbBackup,
-  jobs: readonly KubernetesObject[],
-): Promise<{ readonly job?: KubernetesObject; readonly lastFailure?: BackupFailure }> {
-  const name = status?.job;
-  const reason = status?.conditions?.find(({ type }) => type === 'Running')?.reason;
-  const wasRunning = reason === 'Running' || reason === 'CannotStart';
-  if (name === undefined || !wasRunning) return {};
-  if (jobs.some((one) => one.metadata.name === name)) return {};
+  backup: RDbBackup,
+  cached: readonly KubernetesObject[],
+): Promise<ConfirmedJobs> {
+  const { metadata, status } = backup;
+  const name = status?.pendingJob ?? status?.job;
+  const others = cached.filter((one) => one.metadata.name !== name);
+  const isPending = status?.pendingJob !== undefined || reportedReason(backup) === 'CannotStart';
+  const isMissing = reportedReason(backup) === 'Running' && others.length === cached.length;
+  if (name === undefined || !(isPending || isMissing)) return { current: cached };
   const job = await tools.api.get(resourceTypes.Job, { namespace: metadata.namespace, name });
-  if (job !== undefined) return { job };
-  const text = `somebody deleted Job ${name} before it was complete`;
-  return { lastFailure: { time: timeText(tools.nowMs()), reason: text } };
+  if (job !== undefined) return { current: [job, ...others] };
+  if (isPending) return { current: others, pendingJob: name };
+  const reason = `somebody deleted Job ${name} before it was complete`;
+  return { current: others, lastFailure: { time: timeText(tools.nowMs()), reason } };
 }
 
 /** Starts a Job if a backup is due and nothing prevents it. */
@@ -138,7 +150,7 @@ async function runBackup(
   all: readonly ObservedBackup[],
 ): Promise<JudgedBackup> {
   const { tools, findings, nowMs } = context;
-  const { backup, jobs, running, results } = observed;
+  const { backup, jobs, running, results, pendingJob } = observed;
   const [newest] = jobs;
   const lastStartMs = Math.max(
     newest === undefined ? 0 : createdMs(newest),
@@ -149,8 +161,10 @@ async function runBackup(
     ...results,
     ...(lastStartMs > 0 && { lastStartTime: timeText(lastStartMs) }),
     ...(job === undefined ? {} : { job }),
+    ...(pendingJob === undefined ? {} : { pendingJob }),
   };
-  const { dueMs, problem } = nextBackup(backup, lastStartMs || undefined);
+  const { dueMs: nextMs, problem } = nextBackup(backup, lastStartMs || undefined);
+  const dueMs = pendingJob === undefined ? nextMs : Math.min(lastStartMs, nowMs);
   if (running !== undefined) {
     return { ...judged, running: await judgeRunning(context, backup, running) };
   }
@@ -176,7 +190,8 @@ async function runBackup(
   if (obstacle !== undefined) {
     return { ...judged, running: backupCondition('Running', 'Waiting', obstacle) };
   }
-  const wanted = buildBackupJob(context.cluster, backup, { image: imageOf(context), dueMs });
+  const name = pendingJob ?? backupJobName(backup, dueMs);
+  const wanted = buildBackupJob(context.cluster, backup, { image: imageOf(context), name });
   const refusal = await createJob(tools, wanted);
   if (refusal !== undefined) {
     return { ...judged, running: backupCondition('Running', 'JobRefused', refusal) };
@@ -184,8 +199,8 @@ async function runBackup(
   // This reconcile observed the others before. They must not start a Job with the same store now.
   Object.assign(observed, { running: readJobState(wanted, []) });
   return {
-    ...judged,
-    job: wanted.metadata.name,
+    ...results,
+    job: name,
     lastStartTime: timeText(nowMs),
     running: backupCondition('Running', 'Running'),
   };
@@ -198,32 +213,32 @@ async function judgeRunning(
 ): Promise<NewCondition> {
   const fault = await explainStart(context, state);
   if (fault === undefined) return backupCondition('Running', 'Running');
-  const refusal = await replaceOutdatedJob(context, backup, state);
-  return backupCondition('Running', 'CannotStart', refusal ?? fault);
+  // Only this status lets later reconciles know that the backup of a missing Job is still due.
+  const isReported =
+    reportedReason(backup) === 'CannotStart' && backup.status?.job === state.job.metadata.name;
+  if (isReported) await deleteOutdatedJob(context, backup, state);
+  return backupCondition('Running', 'CannotStart', fault);
 }
 
 /**
  * A Job can't change, so it would keep a corrected mistake, and prevent all backups until its deadline.
- * Returns why the API server refuses the new Job.
+ * A later reconcile creates the new Job, with the same checks as for any other.
  */
-async function replaceOutdatedJob(
+async function deleteOutdatedJob(
   context: Context,
   backup: RDbBackup,
   { job, pod }: JobState,
-): Promise<string | undefined> {
+): Promise<void> {
   const { cluster, tools, nowMs } = context;
-  const wanted = buildBackupJob(cluster, backup, { image: imageOf(context), dueMs: nowMs });
+  const { name } = job.metadata;
+  const wanted = buildBackupJob(cluster, backup, { image: imageOf(context), name });
   const hashOf = (one: KubernetesObject) => annotationOf(one, annotations.appliedHash);
-  if (hashOf(job) === hashOf(wanted)) return undefined;
+  if (hashOf(job) === hashOf(wanted)) return;
   // The new Job could fail during the rollout. This wait has no limit, because the old Job is stuck anyway.
-  if (findLoginObstacle(context, nowMs) !== undefined) return undefined;
+  if (findLoginObstacle(context, nowMs) !== undefined) return;
   // The cache can lag behind the start of the backup.
   const current = pod && ((await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined);
-  if (current?.status?.phase !== 'Pending') return undefined;
-  await deleteJob(tools, job);
-  // With the same name, an operator with old caches can't start a second one.
-  const metadata = { ...wanted.metadata, name: job.metadata.name };
-  return await createJob(tools, { ...wanted, metadata });
+  if (current?.status?.phase === 'Pending') await deleteJob(tools, job);
 }
 
 /** Two schedules with one store would delete each other's backups. The older one continues. */
@@ -254,7 +269,9 @@ function findObstacle(
   // Each one deletes incomplete backups, and that of the other is incomplete.
   const other = all.find(
     ({ running, backup }) =>
-      running !== undefined && storeKey(backup.spec.to) === storeKey(spec.to),
+      running !== undefined &&
+      (annotationOf(running.job, annotations.store) ?? storeKey(backup.spec.to)) ===
+        storeKey(spec.to),
   );
   return other && `RDbBackup ${other.backup.metadata.name} writes to the same place now`;
 }

@@ -73,5 +73,7 @@ function loginVariables(name: string): JobProgram['environment'] {
 
 /** Equal for stores in which backups of a cluster would be in the same folder. */
 export function storeKey({ s3, claimName }: BackupStore): string {
-  return s3 === undefined ? `${claimName}` : `${s3.endpoint} ${s3.bucket}/${s3.prefix}`;
+  return s3 === undefined
+    ? `${claimName}`
+    : `${s3.endpoint ?? 's3:/'}/${s3.bucket}/${s3.prefix ?? ''}`;
 }
