@@ -236,7 +236,9 @@ async function deleteOutdatedJob(
   if (hashOf(job) === hashOf(wanted)) return;
   // The new Job could fail during the rollout. This wait has no limit, because the old Job is stuck anyway.
   if (findLoginObstacle(context, nowMs) !== undefined) return;
-  // The cache can lag behind the start of the backup.
+  // The caches can lag behind the status, and behind the start of the backup.
+  const stored = await tools.api.get(resourceTypes.RDbBackup, keyOf(backup));
+  if (stored?.metadata.resourceVersion !== backup.metadata.resourceVersion) return;
   const current = pod && ((await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined);
   if (current?.status?.phase === 'Pending') await deleteJob(tools, job);
 }

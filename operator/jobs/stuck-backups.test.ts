@@ -79,6 +79,23 @@ describe('a backup whose pod can not start', () => {
     await expectSuccess();
   });
 
+  it('is made although the cache has an old status at a second correction', async () => {
+    await getStuck();
+    const backups = world.list(RDbBackup);
+    const view: View = {
+      ...world.view,
+      listOfCluster: async (resource, key) =>
+        resource === RDbBackup ? backups : await world.view.listOfCluster(resource, key),
+    };
+    world.editSpec(correction);
+    while (reasonOf() !== 'Running') await world.reconcile();
+    // The first step creates the pod, and the second one reports its fault.
+    for (let step = 0; step < 2; step++) world.kubernetes.act();
+    world.editSpec({ jobs: undefined });
+    await world.reconcile({ view });
+    await expectSuccess();
+  });
+
   it('begins again if somebody deletes its Job', async () => {
     await getStuck({});
     world.api.objects.delete(Job, world.list(Job)[0] as never);
