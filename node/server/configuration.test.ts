@@ -127,6 +127,8 @@ describe('memory budget', () => {
     expect(() => computeMemoryBudget(crowded)).to.throw(/8 threads.* lower RDB_THREADS/);
     const equipped = { ...crowded, usesTls: true, hasVolume: true };
     expect(() => computeMemoryBudget(equipped)).to.throw('8 threads, TLS, a volume, ');
+    const thrifty = { ...input, memoryLimitBytes: 512 * mebibyte, percent: 10 };
+    expect(() => computeMemoryBudget(thrifty)).to.throw('RDB_MEMORY_BUDGET_PERCENT');
     const long = { ...input, memoryLimitBytes: 512 * mebibyte, valueBytesMax: 64 * mebibyte };
     expect(() => computeMemoryBudget(long)).to.throw(/values of 64Mi .* RDB_VALUE_BYTES_MAX/);
   });

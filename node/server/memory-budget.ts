@@ -97,6 +97,10 @@ export function computeMemoryBudget(input: BudgetInput): MemoryBudget {
     // Room for the longest value, the command that contains it, and the value that it replaces.
     limits.longestValuesMin * input.valueBytesMax,
   );
+  if (wanted < leastBytes && limit - taken >= leastBytes) {
+    const reason = `${input.percent} % of it are less than the ${showBytes(leastBytes)} that data needs`;
+    throw tooSmallError(input, `${reason}: raise it or RDB_MEMORY_BUDGET_PERCENT`);
+  }
   if (wanted < leastBytes) {
     throw tooSmallError(
       input,
