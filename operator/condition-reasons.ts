@@ -60,8 +60,8 @@ export const reasons = {
     AwaitingRestore: {
       status: false,
       meaning:
-        'The cluster does not have all keys of spec.restoreFrom yet, so its Services accept no clients.',
-      action: 'See the condition Restored.',
+        'The cluster does not have all keys of spec.restoreFrom yet, or a cancelled restore has not ended. So its Services accept no clients.',
+      action: 'See the message, and the condition Restored.',
     },
     ReplacingNodes: {
       status: false,

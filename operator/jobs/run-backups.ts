@@ -11,7 +11,6 @@ import {
   type KubernetesObject,
   keyOf,
   type ObjectKey,
-  type Pod,
 } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
@@ -34,7 +33,13 @@ import {
 } from './judge-backup.ts';
 import { asBackup, type BackupFailure, type RDbBackup } from './rdbbackup.ts';
 import { storeKey } from './store-access.ts';
-import { createJob, deleteJob, explainStart } from './write-jobs.ts';
+import {
+  createJob,
+  deleteJob,
+  deletePendingJob,
+  differsFromJob,
+  explainStart,
+} from './write-jobs.ts';
 
 /** An RDbBackup with its Jobs, newest first. */
 interface ObservedBackup {
@@ -227,20 +232,18 @@ async function judgeRunning(
 async function deleteOutdatedJob(
   context: Context,
   backup: RDbBackup,
-  { job, pod }: JobState,
+  state: JobState,
 ): Promise<void> {
   const { cluster, tools, nowMs } = context;
-  const { name } = job.metadata;
+  const { name } = state.job.metadata;
   const wanted = buildBackupJob(cluster, backup, { image: imageOf(context), name });
-  const hashOf = (one: KubernetesObject) => annotationOf(one, annotations.appliedHash);
-  if (hashOf(job) === hashOf(wanted)) return;
+  if (!differsFromJob(wanted, state)) return;
   // The new Job could fail during the rollout. This wait has no limit, because the old Job is stuck anyway.
   if (findLoginObstacle(context, nowMs) !== undefined) return;
-  // The caches can lag behind the status, and behind the start of the backup.
+  // The cache can lag behind the status.
   const stored = await tools.api.get(resourceTypes.RDbBackup, keyOf(backup));
   if (stored?.metadata.resourceVersion !== backup.metadata.resourceVersion) return;
-  const current = pod && ((await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined);
-  if (current?.status?.phase === 'Pending') await deleteJob(tools, job);
+  await deletePendingJob(tools, state);
 }
 
 /** Two schedules with one store would delete each other's backups. The older one continues. */

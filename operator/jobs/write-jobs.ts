@@ -1,8 +1,15 @@
-/** Creates and deletes Jobs that belong to an RDbBackup or an RDbImport. */
+/** Creates and deletes the Jobs of backups, imports and restores. */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { controllerOf, type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
+import {
+  annotationOf,
+  controllerOf,
+  type KubernetesObject,
+  keyOf,
+  type Pod,
+} from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
+import { annotations } from '../object-names.ts';
 import { explainPod } from '../phases/diagnose-nodes.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
 import { createdMs, type JobState } from './job-state.ts';
@@ -27,6 +34,16 @@ export async function deleteJob(tools: Tools, job: KubernetesObject): Promise<vo
   const { uid, resourceVersion, deletionTimestamp } = job.metadata;
   if (deletionTimestamp !== undefined || uid === undefined || resourceVersion === undefined) return;
   await tools.api.delete(resourceTypes.Job, keyOf(job), { uid, resourceVersion });
+}
+
+/** Whether the Job was built from other settings than `wanted`. */
+export const differsFromJob = (wanted: KubernetesObject, { job }: JobState): boolean =>
+  annotationOf(job, annotations.appliedHash) !== annotationOf(wanted, annotations.appliedHash);
+
+/** Deletes the Job if its pod has not started. The cache can lag behind that start. */
+export async function deletePendingJob(tools: Tools, { job, pod }: JobState): Promise<void> {
+  const current = pod && ((await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined);
+  if (current?.status?.phase === 'Pending') await deleteJob(tools, job);
 }
 
 /** Returns why the pod of a running Job does not start. Undefined: it runs, or may still start. */

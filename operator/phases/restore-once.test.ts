@@ -6,7 +6,7 @@ import { jobPodSelector } from '../jobs/job-pod.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
-const { Job, RDbCluster } = resourceTypes;
+const { Job, Pod, RDbCluster } = resourceTypes;
 const s3 = {
   bucket: 'backups',
   prefix: 'demo',
@@ -149,6 +149,58 @@ describe('a new cluster', () => {
     expect(world.reasonOf('Restored')).to.equal('Restoring');
     expect(world.condition('Restored')?.message).to.contain(message);
   });
+
+  const unstarted = { reason: 'ImagePullBackOff', message: 'not found' };
+
+  for (const [state, jobs] of Object.entries({
+    runs: {},
+    'can not start': { waiting: unstarted },
+    'has no pod': { refusal: 'exceeded quota' },
+  })) {
+    it(`cancels a restore that ${state} when restoreFrom is removed`, async () => {
+      Object.assign(world.kubernetes.jobs, jobs);
+      world.create({ restoreFrom: { from: { s3 } } });
+      await world.settle();
+      world.editSpec({ restoreFrom: undefined });
+      await world.settle();
+      expect(world.list(Job)).to.deep.equal([]);
+      expect(openServices()).to.include('demo');
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+    });
+  }
+
+  it('accepts no applications while a cancelled restore can replace their writes', async () => {
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    const setFinalizers = (...finalizers: string[]) =>
+      world.edit(Pod, 'demo-restore-abcde', (pod) => ({
+        ...pod,
+        metadata: { ...pod.metadata, finalizers },
+      }));
+    setFinalizers('test/slow');
+    world.editSpec({ restoreFrom: undefined });
+    await world.settle();
+    expect(openServices()).not.to.include('demo');
+    expect(world.condition('Ready')?.message).to.contain('Pod demo-restore-abcde');
+    setFinalizers();
+    await world.settle();
+    expect(openServices()).to.include('demo');
+  });
+
+  for (const [waiting, prefix] of [
+    [unstarted, 'corrected'],
+    [undefined, 'demo'],
+  ] as const) {
+    it(`follows a changed restoreFrom only if the Job can not start: ${prefix}`, async () => {
+      world.kubernetes.jobs.waiting = waiting;
+      world.create({ restoreFrom: { from: { s3 } } });
+      await world.settle();
+      world.editSpec({ restoreFrom: { from: { s3: { ...s3, prefix: 'corrected' } } } });
+      await world.settle();
+      const container = containerOf((world.get(Job, 'demo-restore') as unknown as V1Job).spec);
+      expect(container?.args).to.include(`s3://backups/${prefix}`);
+    });
+  }
 
   it('can continue without the restore if that has failed', async () => {
     world.create({ restoreFrom: { from: { s3 } } });

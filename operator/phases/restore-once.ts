@@ -2,10 +2,10 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { checkOwnership, tryWrite } from '../apply-object.ts';
 import { buildRestoreJob, type RestoreSource } from '../jobs/backup-job.ts';
-import { readJobState } from '../jobs/job-state.ts';
+import { isRunning, readJobState } from '../jobs/job-state.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
-import { explainStart } from '../jobs/write-jobs.ts';
-import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
+import { deleteJob, deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
+import { controllerOf, type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
 import { isApiError, type View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import { isOwn } from '../observe-cluster.ts';
@@ -19,35 +19,61 @@ import { isClosedService } from '../specs/services.ts';
 
 /** Adds the state of an unfinished restore to the findings. Call this before the other phases. */
 export async function observeRestore(context: Context, view: View): Promise<void> {
-  const { cluster, findings } = context;
-  if (cluster.spec.restoreFrom === undefined || wasRestored(cluster)) return;
+  const { cluster, findings, tools } = context;
+  if (wasRestored(cluster)) return;
   const { namespace, name } = cluster.metadata;
   const { restoreJob, clientService } = objectNames(name);
-  const job = await view.get(resourceTypes.Job, { namespace, name: restoreJob });
+  const service = await view.get(resourceTypes.Service, { namespace, name: clientService });
+  const isClosed = service !== undefined && isClosedService(service);
+  const isCancelled = isClosed && cluster.spec.restoreFrom === undefined;
+  // The Services must not open because the cache lacks a new Job.
+  const source = isCancelled ? tools.api : view;
+  const job = await source.get(resourceTypes.Job, { namespace, name: restoreJob });
   // The Job of an earlier cluster with this name has filled only that one.
   if (job !== undefined && isOwn(cluster, job)) findings.restoreJob = job;
   // An application would miss keys, and its first write would make the Job refuse the cluster.
   // But a cluster that already serves must not lose its clients because somebody adds the field.
-  const service = await view.get(resourceTypes.Service, { namespace, name: clientService });
-  const hasNeverServed =
-    isNewCluster(cluster) || (service !== undefined && isClosedService(service));
-  findings.awaitsRestore = hasNeverServed && lacksRestore(context);
+  findings.awaitsRestore = (isNewCluster(cluster) || isClosed) && lacksRestore(context);
+  if (isCancelled) await awaitCancellation(context, view);
+}
+
+/** Until its pod has ended, a cancelled restore can replace the writes of applications. */
+async function awaitCancellation({ cluster, findings }: Context, view: View): Promise<void> {
+  const { restoreJob: name } = objectNames(cluster.metadata.name);
+  const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
+  const pod = pods
+    .filter((one) => controllerOf(one)?.name === name)
+    .find(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
+  if (pod === undefined && !isRunning(findings.restoreJob)) return;
+  const writer = pod === undefined ? `Job ${name}` : `Pod ${pod.metadata.name}`;
+  findings.awaitsRestore = true;
+  findings.restoreObstacle = `The restore is cancelled, and the Services open when ${writer} has ended`;
 }
 
 export async function restoreOnce(context: Context, view: View): Promise<void> {
-  const { cluster, findings } = context;
+  const { cluster, findings, tools } = context;
   const { restoreFrom } = cluster.spec;
-  if (restoreFrom === undefined || wasRestored(cluster)) return;
   const job = findings.restoreJob;
-  if (job !== undefined) {
-    const state = readJobState(job, await view.listOfCluster(resourceTypes.Pod, keyOf(cluster)));
-    if (state.kind === 'running') findings.restoreObstacle = await explainStart(context, state);
+  if (wasRestored(cluster) || (job !== undefined && !isRunning(job))) return;
+  if (restoreFrom === undefined) {
+    if (job !== undefined) await deleteJob(tools, job);
     return;
   }
-  const source = await findSource(context, view, restoreFrom);
-  if (source !== undefined) {
-    await startJob(context, buildRestoreJob(cluster, source, imageOf(context)));
+  const buildWanted = async (): Promise<KubernetesObject | undefined> => {
+    const source = await findSource(context, view, restoreFrom);
+    return source && buildRestoreJob(cluster, source, imageOf(context));
+  };
+  if (job === undefined) {
+    const wanted = await buildWanted();
+    if (wanted !== undefined) await startJob(context, wanted);
+    return;
   }
+  const state = readJobState(job, await view.listOfCluster(resourceTypes.Pod, keyOf(cluster)));
+  findings.restoreObstacle = await explainStart(context, state);
+  if (findings.restoreObstacle === undefined) return;
+  // A Job can't change, so it would keep a corrected mistake. A later reconcile creates the new one.
+  const wanted = await buildWanted();
+  if (wanted !== undefined && differsFromJob(wanted, state)) await deletePendingJob(tools, state);
 }
 
 /** Returns undefined if the RDbBackup of the spec has no backup yet, and adds this to the findings. */

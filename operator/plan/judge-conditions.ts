@@ -91,7 +91,8 @@ function judgeReady(context: Context, summary: ShardSummary): NewCondition {
     return newCondition('Ready', 'AwaitingDataLossAcceptance', acceptanceText(context));
   }
   if (findings.awaitsRestore) {
-    return newCondition('Ready', 'AwaitingRestore', judgeRestore(context)[0]?.message);
+    const text = judgeRestore(context)[0]?.message ?? findings.restoreObstacle;
+    return newCondition('Ready', 'AwaitingRestore', text);
   }
   const isReplacing =
     findings.replacement.kind !== 'done' && findings.replacement.outdated.length > 0;
