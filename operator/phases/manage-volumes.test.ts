@@ -47,6 +47,16 @@ describe('the volumes of a cluster', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
+  it('need not grow if they are larger than their claims have requested', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    const status = { phase: 'Bound', capacity: { storage: '10Gi' } };
+    world.edit(claims, 'data-demo-1', (claim) => ({ ...claim, status }), 'status');
+    world.editSpec({ persistence: { ...persistence, volumeClaim: { size: '8Gi' } } });
+    await world.settle();
+    expect(sizes()).to.deep.equal(['8Gi', '2Gi', '8Gi']);
+  });
+
   it('are reported if their class does not let them grow', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

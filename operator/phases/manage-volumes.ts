@@ -116,12 +116,14 @@ function withOwner(
   return { ...claim, metadata: { ...claim.metadata, ownerReferences } };
 }
 
-/** Volumes can only grow. */
+/** Volumes can only grow. One that existed before its claim can be large enough already. */
 function withSize(claim: KubernetesObject, { size }: Persistence): KubernetesObject {
   const resources = claim.spec?.['resources'];
   const requests = isObject(resources) ? resources['requests'] : undefined;
-  const before = isObject(requests) ? requests['storage'] : undefined;
-  if ((parseQuantity(String(before)) ?? 0n) >= (parseQuantity(size) ?? 0n)) return claim;
+  const suffices = (amounts: unknown): boolean =>
+    isObject(amounts) &&
+    (parseQuantity(String(amounts['storage'])) ?? 0n) >= (parseQuantity(size) ?? 0n);
+  if (suffices(requests) || suffices(claim.status?.['capacity'])) return claim;
   const grown = { requests: { storage: size } };
   return { ...claim, spec: { ...claim.spec, resources: grown } };
 }
