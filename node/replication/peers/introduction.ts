@@ -289,7 +289,9 @@ export class Introduction {
   }
 
   get #other(): string {
-    return this.dialed === undefined ? this.address : `the process that listens for ${this.dialed}`;
+    if (this.dialed !== undefined) return `the process that listens for ${this.dialed}`;
+    // The kernel has no address for a connection that was reset.
+    return this.address || 'a stranger that has left already';
   }
 
   #fail({
