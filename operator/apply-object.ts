@@ -76,15 +76,12 @@ export function limitRefusals({ findings }: Context): () => boolean {
   return () => count() - before < limits.similarRefusalsMax;
 }
 
-/**
- * Deletes an object if this cluster owns it and nobody is deleting it. `keepsOwned`: the objects that
- * it owns stay.
- */
+/** Deletes an object if this cluster owns it and nobody is deleting it. */
 export async function deleteOwnObject(
   context: Context,
   resource: Resource,
   object: KubernetesObject,
-  options: Pick<Deletion, 'keepsOwned'> = {},
+  options: Pick<Deletion, 'propagationPolicy'> = {},
 ): Promise<void> {
   const { uid, resourceVersion, deletionTimestamp } = object.metadata;
   if (!isOwn(context.cluster, object) || deletionTimestamp !== undefined) return;

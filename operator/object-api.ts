@@ -53,8 +53,11 @@ export interface Preconditions {
 }
 
 export interface Deletion extends Preconditions {
-  /** Objects that it owns stay. By default, Kubernetes deletes them, too. */
-  readonly keepsOwned?: boolean;
+  /**
+   * `Orphan`: the objects that it owns stay. `Foreground`: it stays until they are gone. By default, Kubernetes
+   * deletes them after it.
+   */
+  readonly propagationPolicy?: 'Orphan' | 'Foreground';
 }
 
 /** Every method throws ApiError. */

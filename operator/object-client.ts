@@ -24,11 +24,11 @@ export function createObjectApi(client: KubernetesClient): ObjectApi {
           ...(subresource === undefined ? {} : { subresource }),
         }),
       ),
-    delete: (resource, key, { uid, resourceVersion, keepsOwned }) =>
+    delete: (resource, key, { uid, resourceVersion, propagationPolicy }) =>
       withApiErrors(() =>
         client.delete(resource, pathOf(resource, key), {
           ...{ uid, resourceVersion, timeoutMs },
-          ...(keepsOwned ? { propagationPolicy: 'Orphan' } : {}),
+          ...(propagationPolicy && { propagationPolicy }),
         }),
       ),
   };

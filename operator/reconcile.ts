@@ -154,10 +154,10 @@ async function endJobs(tools: Tools, view: View, key: ObjectKey): Promise<void> 
 
 async function runPhases(context: Context, view: View, failures: number): Promise<void> {
   const { findings, cluster, resolved } = context;
-  if (resolved.problems.length > 0) return;
-  if (cluster.spec.paused) return await planWithoutChanges(context);
   try {
     await observeRestore(context, view);
+    if (resolved.problems.length > 0) return;
+    if (cluster.spec.paused) return await planWithoutChanges(context);
     if (await hibernate(context, view)) return;
     await provisionObjects(context, view);
     await checkLeases(context);

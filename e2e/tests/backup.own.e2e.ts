@@ -1,6 +1,9 @@
 /** Backups of three nodes into an S3 store and onto a volume, and a restore into a new cluster of five. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import { controlPlane } from '../cluster/layout.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { makeCluster } from '../support/demo.ts';
 import { apply, deleteNamespace, kubectl, makeNamespace, wait } from '../support/kubectl.ts';
@@ -116,6 +119,38 @@ describe('a backup on Kubernetes', function backup() {
     expect(await run('five', `commands.push('GET key:4321');`)).to.equal('4321');
     expect(await run('five', `commands.push('LLEN list');`)).to.equal(':3');
     await kubectl('delete', 'rdb', '-n', namespace, 'five', '--wait=false');
+  });
+
+  it('is no longer being restored when its cluster gets ready without restoreFrom', async () => {
+    // This store never answers, so the restore continues to run.
+    const requests: Socket[] = [];
+    const silent = createServer((socket) => requests.push(socket.on('error', () => {})));
+    await once(silent.listen(0, controlPlane.address), 'listening');
+    try {
+      const endpoint = `http://${controlPlane.address}:${(silent.address() as AddressInfo).port}`;
+      const from = { s3: { bucket: 'backups', endpoint, secretName: 's3-login' } };
+      await makeSecret('s3-login', store.login);
+      const cancel = async (): Promise<void> => {
+        await waitUntil('the restore', restoreSecondsMax * 1000, async () => requests.length > 0);
+        const patch = JSON.stringify({ spec: { restoreFrom: null } });
+        await kubectl('patch', 'rdb', 'one', '-n', namespace, '--type=merge', '-p', patch);
+      };
+      const spec = { nodes: 1, replicationFactor: 1, restoreFrom: { from } };
+      await Promise.all([makeCluster(namespace, 'one', spec, restoreSecondsMax), cancel()]);
+      const running = await kubectl(
+        'get',
+        'pods',
+        '-n',
+        namespace,
+        '--field-selector=status.phase=Running',
+      );
+      expect(running).not.to.include('one-restore');
+      await wait('delete', 60, '-n', namespace, 'job/one-restore');
+      await kubectl('delete', 'rdb', '-n', namespace, 'one', '--wait=false');
+    } finally {
+      for (const socket of requests) socket.destroy();
+      silent.close();
+    }
   });
 
   it('on a volume follows a schedule, and reports why it fails', async () => {

@@ -56,6 +56,8 @@ export class FakeObjects {
   readonly changes: FakeChange[] = [];
   /** Versions up to this one are forgotten. A watch that begins there gets 410. */
   compactedVersion = 0;
+  /** The UIDs of objects that are deleted in the foreground. */
+  readonly #waitingOwners = new Set<string>();
   #version = 0;
   #uids = 0;
   readonly #objects = new Map<string, { resource: Resource; object: FakeObject }>();
@@ -193,7 +195,7 @@ export class FakeObjects {
 
   /**
    * Deletes an object and what it owns. An object with finalizers is only marked as deleted. With
-   * `propagationPolicy: Orphan`, the owned objects stay without their owner.
+   * `propagationPolicy: Orphan`, the owned objects stay without their owner. With `Foreground`, it stays until they are gone.
    */
   delete(
     resource: Resource,
@@ -209,7 +211,12 @@ export class FakeObjects {
       throw new FakeStatus(409, 'Conflict', `Precondition failed: ${resource.plural} "${name}"`);
     }
     if (propagationPolicy === 'Orphan') this.#releaseOwned(uid);
-    if (finalizers.length === 0) return this.#remove(resource, object);
+    if (propagationPolicy === 'Foreground') {
+      for (const owned of this.#listOwned(uid)) this.delete(owned.resource, owned.object);
+      if (this.#listOwned(uid).length > 0) this.#waitingOwners.add(uid);
+    }
+    const waits = finalizers.length > 0 || this.#waitingOwners.has(uid);
+    if (!waits) return this.#remove(resource, object);
     if (deletionTimestamp !== undefined) return object;
     const marked = new Date(this.nowMs()).toISOString().replace(/\.\d+Z/, 'Z');
     const metadata = { ...object.metadata, deletionTimestamp: marked };
@@ -240,7 +247,21 @@ export class FakeObjects {
     this.#objects.delete(keyOfObject(resource, object));
     this.#publish({ resource, version, before: removed, after: undefined });
     this.#collectGarbage(object.metadata.uid);
+    for (const { uid } of object.metadata.ownerReferences ?? []) this.#continueDeletion(uid);
     return removed;
+  }
+
+  #listOwned(ownerUid: string): { resource: Resource; object: FakeObject }[] {
+    return [...this.#objects.values()].filter(({ object }) =>
+      object.metadata.ownerReferences?.some(({ uid }) => uid === ownerUid),
+    );
+  }
+
+  #continueDeletion(uid: string): void {
+    if (!this.#waitingOwners.has(uid) || this.#listOwned(uid).length > 0) return;
+    this.#waitingOwners.delete(uid);
+    const owner = [...this.#objects.values()].find(({ object }) => object.metadata.uid === uid);
+    if (owner !== undefined) this.delete(owner.resource, owner.object);
   }
 
   #collectGarbage(ownerUid: string): void {

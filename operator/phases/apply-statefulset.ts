@@ -60,7 +60,7 @@ export async function applyStatefulSet(
     message: `Replacing StatefulSet ${name}, because its volumes change. Its pods stay`,
     occasion: uid,
   });
-  await deleteOwnObject(context, resourceTypes.StatefulSet, known, { keepsOwned: true });
+  await deleteOwnObject(context, resourceTypes.StatefulSet, known, { propagationPolicy: 'Orphan' });
   requestRecheck(findings, limits.releaseRetryMs);
   return undefined;
 }

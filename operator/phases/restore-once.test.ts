@@ -4,9 +4,11 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { jobPodSelector } from '../jobs/job-pod.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
+import { limits } from '../limits.ts';
+import type { View } from '../object-api.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
-const { Job, Pod, RDbCluster } = resourceTypes;
+const { Job, Pod, RDbCluster, Service } = resourceTypes;
 const s3 = {
   bucket: 'backups',
   prefix: 'demo',
@@ -150,13 +152,13 @@ describe('a new cluster', () => {
     expect(world.condition('Restored')?.message).to.contain(message);
   });
 
-  const unstarted = { reason: 'ImagePullBackOff', message: 'not found' };
-
-  for (const [state, jobs] of Object.entries({
+  const jobStates = Object.entries({
     runs: {},
-    'can not start': { waiting: unstarted },
+    'can not start': { waiting: { reason: 'ImagePullBackOff', message: 'not found' } },
     'has no pod': { refusal: 'exceeded quota' },
-  })) {
+  });
+
+  for (const [state, jobs] of jobStates) {
     it(`cancels a restore that ${state} when restoreFrom is removed`, async () => {
       Object.assign(world.kubernetes.jobs, jobs);
       world.create({ restoreFrom: { from: { s3 } } });
@@ -169,32 +171,84 @@ describe('a new cluster', () => {
     });
   }
 
-  it('accepts no applications while a cancelled restore can replace their writes', async () => {
-    world.create({ restoreFrom: { from: { s3 } } });
+  const setFinalizers = (...finalizers: string[]) =>
+    world.edit(Pod, 'demo-restore-abcde', (pod) => ({
+      ...pod,
+      metadata: { ...pod.metadata, finalizers },
+    }));
+  const deleteObject = (resource: typeof Job, name: string) =>
+    world.api.objects.delete(resource, world.get(resource, name) as never);
+
+  for (const [circumstance, cause] of Object.entries({
+    'nothing else': () => {},
+    'a pause': () => world.editSpec({ paused: true }),
+    'a deleted Job': () => deleteObject(Job, 'demo-restore'),
+    'a deleted Service': () => deleteObject(Service, 'demo'),
+    'a cache without its pod': async () => {
+      const listOfCluster: View['listOfCluster'] = async (...given) =>
+        (await world.view.listOfCluster(...given)).filter(
+          ({ metadata }) => metadata.name !== 'demo-restore-abcde',
+        );
+      for (let count = 0; count < 2; count++) {
+        await world.reconcile({ view: { ...world.view, listOfCluster } });
+      }
+    },
+  })) {
+    it(`has no applications or backups while a cancelled restore can write, with ${circumstance}`, async () => {
+      world.create({ restoreFrom: { from: { s3 } } });
+      world.createBackup();
+      await world.settle();
+      setFinalizers('test/slow');
+      world.editSpec({ restoreFrom: undefined });
+      await cause();
+      await world.settle();
+      expect(openServices()).not.to.include('demo');
+      expect(world.condition('Ready')?.message).to.contain('Pod demo-restore-abcde');
+      expect(world.get(resourceTypes.RDbBackup, 'nightly').status).not.to.have.property('job');
+      setFinalizers();
+      world.editSpec({ paused: false });
+      await world.settle();
+      expect(openServices()).to.include('demo');
+    });
+  }
+
+  it('begins no second restore before a cancelled one has ended', async () => {
+    const restoreFrom = { from: { s3 } };
+    world.create({ restoreFrom });
     await world.settle();
-    const setFinalizers = (...finalizers: string[]) =>
-      world.edit(Pod, 'demo-restore-abcde', (pod) => ({
-        ...pod,
-        metadata: { ...pod.metadata, finalizers },
-      }));
+    const { uid } = world.get(Job, 'demo-restore').metadata;
     setFinalizers('test/slow');
-    world.editSpec({ restoreFrom: undefined });
-    await world.settle();
-    expect(openServices()).not.to.include('demo');
-    expect(world.condition('Ready')?.message).to.contain('Pod demo-restore-abcde');
+    for (const change of [undefined, restoreFrom]) {
+      world.editSpec({ restoreFrom: change });
+      await world.settle();
+    }
+    expect(world.get(Job, 'demo-restore').metadata.uid).to.equal(uid);
     setFinalizers();
     await world.settle();
+    expect(world.get(Job, 'demo-restore').metadata.uid).not.to.equal(uid);
+  });
+
+  it('is not closed again because the cache still has its closed Service', async () => {
+    const restoreFrom = { from: { s3 } };
+    world.create({ restoreFrom });
+    await world.settle();
+    const stale = [world.get(Service, 'demo')];
+    world.editSpec({ restoreFrom: undefined });
+    await world.settle();
+    world.editSpec({ restoreFrom });
+    const get: View['get'] = async (resource, key) =>
+      (resource === Service && key.name === 'demo' && stale.pop()) || world.view.get(resource, key);
+    await world.reconcile({ view: { ...world.view, get } });
     expect(openServices()).to.include('demo');
   });
 
-  for (const [waiting, prefix] of [
-    [unstarted, 'corrected'],
-    [undefined, 'demo'],
-  ] as const) {
-    it(`follows a changed restoreFrom only if the Job can not start: ${prefix}`, async () => {
-      world.kubernetes.jobs.waiting = waiting;
+  for (const [state, jobs] of jobStates) {
+    const prefix = state === 'runs' ? 'demo' : 'corrected';
+    it(`restores ${prefix} if restoreFrom changes while the Job ${state}`, async () => {
+      Object.assign(world.kubernetes.jobs, jobs);
       world.create({ restoreFrom: { from: { s3 } } });
       await world.settle();
+      world.offsetMs += limits.podMissingMs;
       world.editSpec({ restoreFrom: { from: { s3: { ...s3, prefix: 'corrected' } } } });
       await world.settle();
       const container = containerOf((world.get(Job, 'demo-restore') as unknown as V1Job).spec);

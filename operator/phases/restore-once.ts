@@ -1,10 +1,10 @@
 /** Fills a new cluster with the backup of `spec.restoreFrom`. */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { checkOwnership, tryWrite } from '../apply-object.ts';
+import { checkOwnership, deleteOwnObject, tryWrite } from '../apply-object.ts';
 import { buildRestoreJob, type RestoreSource } from '../jobs/backup-job.ts';
 import { isRunning, readJobState } from '../jobs/job-state.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
-import { deleteJob, deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
+import { deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
 import { controllerOf, type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
 import { isApiError, type View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
@@ -13,7 +13,7 @@ import { isNewCluster } from '../plan/current-assignments.ts';
 import { lacksRestore, wasRestored } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { allNodesServe } from '../plan/serving-copies.ts';
-import type { SpecRestore } from '../rdbcluster.ts';
+import type { RDbCluster, SpecRestore } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { isClosedService } from '../specs/services.ts';
 
@@ -22,9 +22,10 @@ export async function observeRestore(context: Context, view: View): Promise<void
   const { cluster, findings, tools } = context;
   if (wasRestored(cluster)) return;
   const { namespace, name } = cluster.metadata;
-  const { restoreJob, clientService } = objectNames(name);
-  const service = await view.get(resourceTypes.Service, { namespace, name: clientService });
-  const isClosed = service !== undefined && isClosedService(service);
+  const { restoreJob } = objectNames(name);
+  // A cache that lags must not close the Services again.
+  const isClosed =
+    (await hasClosedService(cluster, view)) && (await hasClosedService(cluster, tools.api));
   const isCancelled = isClosed && cluster.spec.restoreFrom === undefined;
   // The Services must not open because the cache lacks a new Job.
   const source = isCancelled ? tools.api : view;
@@ -35,6 +36,17 @@ export async function observeRestore(context: Context, view: View): Promise<void
   // But a cluster that already serves must not lose its clients because somebody adds the field.
   findings.awaitsRestore = (isNewCluster(cluster) || isClosed) && lacksRestore(context);
   if (isCancelled) await awaitCancellation(context, view);
+}
+
+/** If somebody has deleted the Service, only the status shows whether it was closed. */
+async function hasClosedService(
+  { metadata, status }: RDbCluster,
+  source: Pick<View, 'get'>,
+): Promise<boolean> {
+  const key = { namespace: metadata.namespace, name: objectNames(metadata.name).clientService };
+  const service = await source.get(resourceTypes.Service, key);
+  if (service !== undefined) return isClosedService(service);
+  return status?.conditions?.some(({ reason }) => reason === 'AwaitingRestore') ?? false;
 }
 
 /** Until its pod has ended, a cancelled restore can replace the writes of applications. */
@@ -56,7 +68,7 @@ export async function restoreOnce(context: Context, view: View): Promise<void> {
   const job = findings.restoreJob;
   if (wasRestored(cluster) || (job !== undefined && !isRunning(job))) return;
   if (restoreFrom === undefined) {
-    if (job !== undefined) await deleteJob(tools, job);
+    if (job !== undefined) await cancelJob(context, job);
     return;
   }
   const buildWanted = async (): Promise<KubernetesObject | undefined> => {
@@ -73,7 +85,14 @@ export async function restoreOnce(context: Context, view: View): Promise<void> {
   if (findings.restoreObstacle === undefined) return;
   // A Job can't change, so it would keep a corrected mistake. A later reconcile creates the new one.
   const wanted = await buildWanted();
-  if (wanted !== undefined && differsFromJob(wanted, state)) await deletePendingJob(tools, state);
+  if (wanted === undefined || !differsFromJob(wanted, state)) return;
+  const hasPod = state.pod !== undefined || Boolean(job.status?.['active']);
+  await (hasPod ? deletePendingJob(tools, state) : cancelJob(context, job));
+}
+
+/** The Job stays until its pod is gone. Meanwhile it keeps the Services closed, and prevents another restore. */
+async function cancelJob(context: Context, job: KubernetesObject): Promise<void> {
+  await deleteOwnObject(context, resourceTypes.Job, job, { propagationPolicy: 'Foreground' });
 }
 
 /** Returns undefined if the RDbBackup of the spec has no backup yet, and adds this to the findings. */

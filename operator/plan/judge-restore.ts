@@ -25,10 +25,11 @@ export function wasRestored({ status }: RDbCluster): boolean {
 }
 
 /**
- * True while `spec.restoreFrom` lacks keys. A backup would then replace good ones, and even the one that
- * the restore needs.
+ * True while `spec.restoreFrom` lacks keys, or a cancelled restore has not ended. A backup would then replace
+ * good ones, and even the one that the restore needs.
  */
 export function lacksRestore({ cluster, findings }: Context): boolean {
+  if (findings.awaitsRestore) return true;
   if (cluster.spec.restoreFrom === undefined || wasRestored(cluster)) return false;
   return !hasEnded(findings.restoreJob, 'Complete');
 }
