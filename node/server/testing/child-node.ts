@@ -64,6 +64,7 @@ export class TestCluster implements AsyncDisposable {
       RDB_RESP_PORT: String(await freePort()),
       RDB_ANY_PORT: String(await freePort()),
       RDB_GRPC_PORT: String(await freePort()),
+      RDB_PEER_PORT: String(await freePort()),
       RDB_METRICS_PORT: String(await freePort()),
       RDB_MEMORY_LIMIT: '1Gi',
       RDB_LEASES: `socket:${join(this.folder, 'leases')}`,
