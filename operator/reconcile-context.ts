@@ -148,7 +148,7 @@ export interface Findings {
   readonly volumeProblems: string[];
   /** The Job of `spec.restoreFrom`. */
   restoreJob?: KubernetesObject | undefined;
-  /** Why that Job can't begin yet, or its pod. */
+  /** Why that Job or its pod can't begin yet, or why its cancellation has not ended. */
   restoreObstacle?: string | undefined;
   /** Whether applications can't connect yet, because the restore is not complete. */
   awaitsRestore?: boolean;

@@ -1,9 +1,11 @@
 /**
  * The time that decides when keys expire.
  *
- * It doesn't run backwards. A leader sends its time with its heartbeats, so its followers are only
- * behind by their delay and a few milliseconds. A failover takes longer. It follows the wall clock slowly, so a wrong clock doesn't
- * expire keys. A metric and a log message report the difference.
+ * It follows the wall clock slowly, so a wrong clock doesn't expire keys. A metric and a log message
+ * report the difference.
+ *
+ * A leader sends its time with its heartbeats. Followers can be behind by the delay of a heartbeat
+ * plus a few milliseconds. So only a faster change of the leader can set the time of a shard back.
  *
  * All threads read it as the monotonic clock plus an offset in shared memory. Only the replication
  * home changes the offset. A lower offset doesn't set the time back: the time runs slower until it has
@@ -87,7 +89,7 @@ export class ShardTime {
     this.#apart = apart;
   }
 
-  /** Follows the time that a leader has sent, so that this node is never behind when it leads. */
+  /** Follows the time that a leader has sent, so that this node is hardly behind when it leads. */
   followLeader(node: string, clockMs: number): void {
     const nowMs = this.#options.monotonicMs();
     const aheadMs = clockMs - this.#timeAt(nowMs);

@@ -6,7 +6,6 @@ import { attacks } from '@r-db/e2e/soak/hostile-clients.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
-import { freePort } from '../dev/free-ports.ts';
 import { MemoryCgroup, whyNoMemoryCgroup } from '../dev/memory-cgroup.ts';
 import { ChildNode, TestCluster } from './testing/child-node.ts';
 import { RawClient } from './testing/raw-client.ts';
@@ -28,7 +27,6 @@ describe('a node in a container of 512 MiB', function () {
   let cluster: TestCluster;
   let cgroup: MemoryCgroup;
   let node: ChildNode;
-  let peer: number;
   let peakBytes = 0;
   let timer: NodeJS.Timeout;
 
@@ -37,8 +35,7 @@ describe('a node in a container of 512 MiB', function () {
     cgroup = MemoryCgroup.create({ limitBytes });
     // The node must find its limit without the setting.
     const { RDB_MEMORY_LIMIT: _, ...environment } = await cluster.environment();
-    peer = await freePort();
-    node = new ChildNode({ ...environment, RDB_PEER_PORT: `${peer}` }, [], cgroup);
+    node = new ChildNode(environment, [], cgroup);
     await node.waitForOutput('"msg":"listening"');
     await node.waitForLeadership(cluster.shards);
     timer = setInterval(() => {
@@ -74,10 +71,11 @@ describe('a node in a container of 512 MiB', function () {
       RDB_RESP_PORT: resp,
       RDB_GRPC_PORT: grpc,
       RDB_METRICS_PORT: metrics,
+      RDB_PEER_PORT: peer,
     } = node.environment;
     const ports = {
       ...{ any: Number(any), resp: Number(resp), grpc: Number(grpc) },
-      ...{ metrics: Number(metrics), peer },
+      ...{ metrics: Number(metrics), peer: Number(peer) },
     };
     let areDone = false;
     const done = Promise.all(
