@@ -40,7 +40,7 @@ export interface ForwardedRequest {
  * - `no-room`: the commands only read, and this node has no memory for their long replies now.
  * - `fault`: the commands caused a fault in this node, which can end now.
  */
-export type ForwardedOutcome = keyof typeof wireOutcomes;
+export type ForwardedOutcome = Exclude<keyof typeof wireOutcomes, 'arrival'>;
 
 const wireOutcomes = {
   executed: WireOutcome.EXECUTED,
@@ -50,14 +50,16 @@ const wireOutcomes = {
   'no-memory': WireOutcome.NO_MEMORY,
   'no-room': WireOutcome.NO_ROOM,
   fault: WireOutcome.FAULT,
+  arrival: WireOutcome.ARRIVAL,
 } as const satisfies Record<string, WireOutcome>;
 
-const outcomes = new Map<number, ForwardedOutcome>(
-  Object.entries(wireOutcomes).map(([outcome, wire]) => [wire, outcome as ForwardedOutcome]),
+const outcomes = new Map(
+  Object.entries(wireOutcomes).map(([name, wire]) => [+wire, name as ForwardedAnswer['outcome']]),
 );
 
 export interface ForwardedAnswer {
-  readonly outcome: ForwardedOutcome;
+  /** `arrival` is a second answer to a command that has found no elements: some may have arrived since. */
+  readonly outcome: ForwardedOutcome | 'arrival';
   /**
    * The replies to the commands. The last ones can be missing if replies are long, the leader lacks memory for
    * them, or the shard was split. Their commands were not executed. Empty unless the outcome is `executed`.
@@ -197,7 +199,7 @@ export function readAnswerNumber(from: WireReader): number | undefined {
 
 export function readAnswer(from: WireReader): { number: number; answer: ForwardedAnswer } {
   let number = 0;
-  let outcome: ForwardedOutcome | undefined;
+  let outcome: ForwardedAnswer['outcome'] | undefined;
   let replies: Uint8Array = new Uint8Array(0);
   while (from.next()) {
     if (from.field === answerField.number) number = from.number();

@@ -10,7 +10,7 @@ import { serverLimits } from '../../runtime/limits.ts';
 import { findLostRights } from '../command-guard.ts';
 import type { RunnerOptions } from '../command-runner.ts';
 import type { WaitingClient } from '../waiting-clients.ts';
-import type { ClientRequest } from './client-request.ts';
+import type { Attempts, ClientRequest } from './client-request.ts';
 import type { CommandReader } from './command-reader.ts';
 import type { RequestRouter } from './request-router.ts';
 import type { WaitingMemory } from './waiting-memory.ts';
@@ -77,6 +77,8 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
   readonly #options: BlockingOptions;
   /** The router has the command, and calls `onReplies` later. */
   #isSent = false;
+  /** The key of this client in `arrivalListeners` of the router; 0: it has none. */
+  #listenedNumber = 0;
   /** The revision of the rights that permit the command. A check costs more than an attempt. */
   #checkedRights: number;
   /** How often the client was notified about cached keys before this command. */
@@ -152,10 +154,19 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     // Elements that arrive from now on cause another attempt.
     this.seen = runner.context.engine.arrivals(this.slot);
     this.#isSent = true;
+    this.#listenForArrival(0);
     router.send(this);
   }
 
-  onReplies(replies: Uint8Array): void {
+  /** Repeats the command when the leader reports an arrival for this attempt; 0: for none. */
+  #listenForArrival(number: number): void {
+    const { router, runner } = this.#options;
+    router.arrivalListeners.delete(this.#listenedNumber);
+    this.#listenedNumber = number;
+    if (number !== 0) router.arrivalListeners.set(number, () => runner.context.waiting.retry(this));
+  }
+
+  onReplies(replies: Uint8Array, attempts?: Attempts): void {
     const { memory, router, runner } = this.#options;
     this.#isSent = false;
     const nothing = nulls[this.protocol];
@@ -180,6 +191,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     }
     runner.client.waiting = this;
     runner.context.waiting.wait(this);
+    this.#listenForArrival(attempts?.forwardedNumber ?? 0);
     // During the attempt, the client can have left, or the connection can have stopped to read.
     runner.owner.advance();
   }
@@ -201,6 +213,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
 
   /** Called when the connection is closed. An attempt needs the command until it ends. */
   free(): void {
+    this.#listenForArrival(0);
     if (!this.#isSent) this.#options.memory.free();
   }
 
@@ -216,6 +229,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     memory.free();
     runner.client.waiting = undefined;
     runner.context.waiting.remove(this);
+    this.#listenForArrival(0);
     onReplies(replies);
   }
 }

@@ -48,4 +48,6 @@ export interface Attempts {
   readonly isFinal: boolean;
   /** An attempt had no known outcome. It can still take effect unless the leader commits a later one. */
   readonly hasLostAttempt: boolean;
+  /** The number of the last attempt that went to another node; 0: none did. */
+  readonly forwardedNumber: number;
 }

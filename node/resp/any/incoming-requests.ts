@@ -45,11 +45,21 @@ export class IncomingRequests {
         from.answerRequest(number, { outcome, replies });
         network?.requestFlush(from);
       },
+      onArrival: this.#makeArrivalNotice(from, number),
       onFault: () => {
         from.answerRequest(number, { outcome: 'fault', replies: nothing });
         from.flush();
       },
     });
     if (!isAnswered && request.id === undefined) this.#reads.set(from, reads.set(number, false));
+  }
+
+  /** The function outlives the request. It has its own scope, so that it doesn't keep the frame of the request. */
+  #makeArrivalNotice(from: RequestConnection, number: number): () => void {
+    return () => {
+      if (from.closed) return;
+      from.answerRequest(number, { outcome: 'arrival', replies: nothing });
+      this.#options.network?.requestFlush(from);
+    };
   }
 }

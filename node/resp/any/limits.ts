@@ -138,6 +138,10 @@ export const forwardingLimits = {
   stepKeys: 512,
   /** After this time, an unfinished copy of such a collection disappears, because its node has died. */
   unfinishedCopyMs: 60_000,
+  /** Waiting commands of other nodes whose keys a leader watches. Each needs up to 2 KiB, and each arrival checks all. */
+  arrivalWatchesMax: 1024,
+  /** How often a leader removes the watches of commands that their nodes have repeated anyway. */
+  arrivalExpiryMs: 50,
   /** Buffer for the merged replies of a chunk. Longer replies get their own. */
   anyRepliesBytes: 64 * kibibyte,
 } as const;

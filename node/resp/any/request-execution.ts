@@ -21,6 +21,7 @@ import { frameEnd } from '../frame.ts';
 import { type Parked, patiencePromises } from '../parking.ts';
 import { Reply } from '../resp-reply.ts';
 import { scriptPermission } from '../script-permission.ts';
+import type { ArrivalWatches } from './arrival-watches.ts';
 import type { EngineHandles } from './engine-handles.ts';
 import { forwardingLimits } from './limits.ts';
 import { repliesLost } from './request-errors.ts';
@@ -37,6 +38,7 @@ interface ExecutionOptions {
   readonly context: ExecutorContext;
   readonly handles: EngineHandles;
   readonly unfinished: UnfinishedReplies;
+  readonly watches: ArrivalWatches;
   readonly handle: number;
   readonly request: ForwardedRequest;
   readonly requester: Requester;
@@ -78,6 +80,8 @@ export class RequestExecution implements Parked, Holder {
   #waits = false;
   /** The last wait was for memory. */
   #waitsForMemory = false;
+  /** `Engine.arrivals` of the slot when a command found no elements. */
+  #seenArrivals: number | undefined;
 
   constructor(options: ExecutionOptions) {
     this.#options = options;
@@ -309,8 +313,9 @@ export class RequestExecution implements Parked, Holder {
   #replyEmpty(): true {
     const { context, request } = this.#options;
     const { engine } = context;
-    const { outputEnd, needed } = engine.result;
+    const { outputEnd, needed, offset } = engine.result;
     const { commands, protocol } = request;
+    this.#seenArrivals = offset;
     this.#at = frameEnd(commands, this.#at, commands.length);
     const reply = new Reply(protocol);
     reply.nullArray();
@@ -443,7 +448,7 @@ export class RequestExecution implements Parked, Holder {
 
   #finishIfCommitted(): void {
     if (this.#batches > 0) return;
-    const { context, handles, handle, requester, request } = this.#options;
+    const { context, handles, handle, requester, request, watches } = this.#options;
     if (this.#failure === undefined) context.spare.prepareCopy(this.#replyBytes);
     this.#countReplies(-this.#replyBytes);
     if (this.#failure !== undefined) {
@@ -456,6 +461,8 @@ export class RequestExecution implements Parked, Holder {
       if (this.#isCutOff) handles.drop(handle);
       else handles.release(handle, request.protocol);
       requester.onAnswer('executed', this.#replies.joinReplies());
+      if (this.#seenArrivals === undefined || requester.onArrival === undefined) return;
+      watches.watchKeys(request, this.#seenArrivals, requester.onArrival);
     }
   }
 }

@@ -17,6 +17,7 @@ import type { ScriptRunner } from '../../scripts/script-runner.ts';
 import type { Parking } from '../parking.ts';
 import type { PubSub } from '../pubsub/pubsub.ts';
 import type { ConnectionContext } from '../resp-context.ts';
+import { ArrivalWatches } from './arrival-watches.ts';
 import { EngineHandles } from './engine-handles.ts';
 import { RequestExecution } from './request-execution.ts';
 import { UnfinishedReplies } from './unfinished-replies.ts';
@@ -45,6 +46,8 @@ export interface Requester {
   /** Whether earlier answers are still unsent, so that no further command should begin. */
   hasBacklog?(): boolean;
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void;
+  /** Called after the answer to a command that has found no elements, when some may have arrived. */
+  readonly onArrival?: () => void;
   /** The commands have thrown an error, which can end the process directly after this call. */
   onFault?(): void;
 }
@@ -52,11 +55,13 @@ export interface Requester {
 export class RequestExecutor {
   readonly #context: ExecutorContext;
   readonly #handles: EngineHandles;
+  readonly #watches: ArrivalWatches;
   readonly #unfinished = new UnfinishedReplies();
 
   constructor(context: ExecutorContext) {
     this.#context = context;
     this.#handles = new EngineHandles(context.engine);
+    this.#watches = new ArrivalWatches(context);
   }
 
   execute(request: ForwardedRequest, requester: Requester): void {
@@ -69,6 +74,7 @@ export class RequestExecutor {
       context: this.#context,
       handles: this.#handles,
       unfinished: this.#unfinished,
+      watches: this.#watches,
       handle,
       request,
       requester,

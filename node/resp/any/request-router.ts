@@ -75,6 +75,8 @@ export class RequestRouter implements Forwarding {
   readonly reads: SlicedReads;
   /** Shards that have not answered `askAvailableShards` the last time, by the command. */
   readonly unavailableShards = { info: new Set<number>(), script: new Set<number>() };
+  /** Each waiting client can have an entry, under the `forwardedNumber` of its last attempt (arrival-watches.ts). */
+  readonly arrivalListeners = new Map<number, () => void>();
   readonly #options: RouterOptions;
   readonly #sessions: Sessions;
   readonly #kept: KeptReplies;
@@ -174,6 +176,7 @@ export class RequestRouter implements Forwarding {
     this.#options.statistics.add('forwardedRequests', 1);
     this.#identify(routed);
     const number = ++this.#number;
+    routed.forwardedNumber = number;
     const sent = this.#sent.get(connection);
     if (sent === undefined) this.#sent.set(connection, new Map([[number, routed]]));
     else sent.set(number, routed);
@@ -413,6 +416,10 @@ export class RequestRouter implements Forwarding {
   }
 
   onAnswer(from: RequestConnection, number: number, { outcome, replies }: ForwardedAnswer): void {
+    if (outcome === 'arrival') {
+      this.arrivalListeners.get(number)?.();
+      return;
+    }
     const sent = this.#sent.get(from);
     const routed = sent?.get(number);
     if (sent === undefined || routed === undefined) return;

@@ -42,6 +42,7 @@ export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
   mayBeExecuted = false;
   hasLostAttempt: boolean;
   isFinal = false;
+  forwardedNumber = 0;
   /** Length of replies that had no room. Requesting them again without room would only keep the leader busy. */
   replyBytes = 0;
   /** These replies, if the request writes. Then it isn't sent again. */
