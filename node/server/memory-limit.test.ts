@@ -49,6 +49,23 @@ describe('a node in a container of 512 MiB', function () {
     await cluster?.[Symbol.asyncDispose]();
   });
 
+  it('needs no memory to optimise scripts that run often', async () => {
+    await using client = await RawClient.connect(node.respPort);
+    const startBytes = cgroup.usage().residentBytes;
+    const body = 'x = x % y '.repeat(1500);
+    const scripts = [
+      `local x, y = 1, 3 while true do ${body} end`,
+      `local x, y = 1, 3 local function f() ${body} end while true do f() end`,
+      `local x = 1 while true do ${'repeat x = x % 3 until x '.repeat(500)} end`,
+    ];
+    for (let run = 0; run < 10; run++) {
+      for (const script of scripts) {
+        expect(await client.command('EVAL_RO', script, '0').line()).to.include('processor time');
+      }
+    }
+    expect(peakBytes - startBytes).to.be.below(40 * mebibyte);
+  });
+
   it('stores and returns the longest value', async () => {
     await using client = await RawClient.connect(node.respPort);
     const value = 'v'.repeat(16 * mebibyte);

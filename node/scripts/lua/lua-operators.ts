@@ -185,6 +185,7 @@ export function divide(a: LuaValue, b: LuaValue, left?: string, right?: string):
 }
 
 export function remainder(a: LuaValue, b: LuaValue, left?: string, right?: string): LuaValue {
+  if (typeof a === 'number' && typeof b === 'number') return modulo(a, b);
   return calculate('__mod', a, b, left, right);
 }
 

@@ -1,6 +1,7 @@
 /** Compiles the statements of a Lua script to JavaScript. */
 import { type Expression, ExpressionCompiler } from './lua-expressions.ts';
 import { FunctionScope } from './lua-scopes.ts';
+import { compiledName } from './unoptimized-code.ts';
 
 const step = 'if(--luaState.steps<0)checkBounds();';
 /** This much JavaScript takes about as long as a step, unless it calls functions that count their own steps. */
@@ -20,7 +21,7 @@ export class StatementCompiler extends ExpressionCompiler {
   compileChunk(): string {
     const body = this.#body();
     if (this.lexer.kind !== '<eof>') this.lexer.fail("'<eof>' expected");
-    return `(KEYS,ARGV,...varargs)=>{${body}}`;
+    return `function ${compiledName}(KEYS,ARGV,...varargs){${body}}`;
   }
 
   /** Compiles statements up to the end of a function. */
@@ -56,7 +57,7 @@ export class StatementCompiler extends ExpressionCompiler {
     this.scope = outer;
     this.expectEnd('end', 'function', line);
     this.storedLine = storedLine;
-    return `(${parameters.join(',')})=>{${countSteps(body.length)}enterFunction();try{${body}}finally{luaState.depth--}}`;
+    return `function ${compiledName}(${parameters.join(',')}){${countSteps(body.length)}enterFunction();try{${body}}finally{luaState.depth--}}`;
   }
 
   #declare(name: string): string {
