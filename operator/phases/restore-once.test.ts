@@ -256,6 +256,44 @@ describe('a new cluster', () => {
     });
   }
 
+  it('does not restore the old source if a stuck restore now names a missing RDbBackup', async () => {
+    const { jobs } = world.kubernetes;
+    jobs.waiting = { reason: 'CreateContainerConfigError', message: 'secret minio not found' };
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    world.editSpec({ restoreFrom: { rdbBackup: 'other' } });
+    await world.settle();
+    expect(world.list(Job)).to.deep.equal([]);
+    expect(world.condition('Restored')?.message).to.contain('RDbBackup other does not exist');
+  });
+
+  it('keeps a deleted Service closed, also if Ready reports another problem', async () => {
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    world.kubernetes.breakPod('demo-0');
+    world.kubernetes.restartContainer('demo-0');
+    while (world.reasonOf('Ready') === 'AwaitingRestore') {
+      world.offsetMs += 60_000;
+      await world.reconcile();
+    }
+    deleteObject(Service, 'demo');
+    world.kubernetes.broken.clear();
+    await world.settle();
+    expect(openServices()).not.to.include('demo');
+  });
+
+  it('starts no backup while a cancelled restore can write, also with open Services', async () => {
+    world.create({});
+    await world.settle();
+    world.editSpec({ restoreFrom: { from: { s3 } } });
+    world.createBackup();
+    await world.settle();
+    setFinalizers('test/slow');
+    world.editSpec({ restoreFrom: undefined });
+    await world.settle();
+    expect(world.list(Job).map(({ metadata }) => metadata.name)).to.deep.equal(['demo-restore']);
+  });
+
   it('can continue without the restore if that has failed', async () => {
     world.create({ restoreFrom: { from: { s3 } } });
     world.createBackup();

@@ -38,7 +38,7 @@ export async function observeRestore(context: Context, view: View): Promise<void
   if (isCancelled) await awaitCancellation(context, view);
 }
 
-/** If somebody has deleted the Service, only the status shows whether it was closed. */
+/** A deleted Service has no clients to lose, so it counts as closed during each unfinished restore. */
 async function hasClosedService(
   { metadata, status }: RDbCluster,
   source: Pick<View, 'get'>,
@@ -46,7 +46,9 @@ async function hasClosedService(
   const key = { namespace: metadata.namespace, name: objectNames(metadata.name).clientService };
   const service = await source.get(resourceTypes.Service, key);
   if (service !== undefined) return isClosedService(service);
-  return status?.conditions?.some(({ reason }) => reason === 'AwaitingRestore') ?? false;
+  return (status?.conditions ?? []).some(
+    ({ type, reason }) => type === 'Restored' || reason === 'AwaitingRestore',
+  );
 }
 
 /** Until its pod has ended, a cancelled restore can replace the writes of applications. */
@@ -85,7 +87,7 @@ export async function restoreOnce(context: Context, view: View): Promise<void> {
   if (findings.restoreObstacle === undefined) return;
   // A Job can't change, so it would keep a corrected mistake. A later reconcile creates the new one.
   const wanted = await buildWanted();
-  if (wanted === undefined || !differsFromJob(wanted, state)) return;
+  if (wanted !== undefined && !differsFromJob(wanted, state)) return;
   const hasPod = state.pod !== undefined || Boolean(job.status?.['active']);
   await (hasPod ? deletePendingJob(tools, state) : cancelJob(context, job));
 }

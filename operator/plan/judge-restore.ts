@@ -1,6 +1,7 @@
 /** Judges the restore with which a cluster begins. */
 import type { V1JobStatus } from '@kubernetes/client-node';
 import { type NewCondition, newCondition } from '../condition-format.ts';
+import { isRunning } from '../jobs/job-state.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -29,7 +30,7 @@ export function wasRestored({ status }: RDbCluster): boolean {
  * good ones, and even the one that the restore needs.
  */
 export function lacksRestore({ cluster, findings }: Context): boolean {
-  if (findings.awaitsRestore) return true;
+  if (findings.awaitsRestore || isRunning(findings.restoreJob)) return true;
   if (cluster.spec.restoreFrom === undefined || wasRestored(cluster)) return false;
   return !hasEnded(findings.restoreJob, 'Complete');
 }
