@@ -231,6 +231,16 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 11m
         exp_samples: [{labels: '{alertname="RDbClockAhead"}', value: 1}]
+  - name: RDbKeysExpireEarly
+    interval: 1m
+    input_series:
+      - {series: 'rdb_operator_leader{pod="operator"}', values: '1x200'}
+      - {series: 'rdb_clock_behind_seconds{pod="demo-0"}', values: '-1x4 -45x60'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 4m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{alertname="RDbKeysExpireEarly"}', value: 1}]
   - name: RDbMetricsMissing
     interval: 1m
     input_series:

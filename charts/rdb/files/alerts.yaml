@@ -177,6 +177,14 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.pod }} was set forward by {{ $value | humanizeDuration }}, so keys expire late"
           runbook: docs/runbook.md#rdbclockahead
+      - alert: RDbKeysExpireEarly
+        expr: -rdb_clock_behind_seconds > 2
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The time that expires keys on {{ $labels.pod }} is {{ $value | humanizeDuration }} ahead of its clock"
+          runbook: docs/runbook.md#rdbkeysexpireearly
       - alert: RDbMetricsMissing
         expr: sum(rdb_operator_nodes{state="ready"}) > (count(rdb_node_info) or vector(0))
         for: 10m
