@@ -108,7 +108,7 @@ export const clientMetrics: readonly MetricDefinition[] = [
   }),
   threadCounter('droppedMessages', {
     name: 'rdb_dropped_messages_total',
-    help: 'Messages of publish/subscribe between nodes that were dropped, because a node or its subscribers took them too slowly.',
+    help: 'Messages of publish/subscribe that were dropped, because a node or its subscribers took them too slowly, or because some patterns took too long.',
   }),
   threadCounter('inputBytes', {
     name: 'rdb_received_bytes_total',

@@ -17,6 +17,8 @@ export interface LocalSubscribersOptions {
   readonly time: ClientTime;
   /** All clients of this thread have the message. */
   readonly onDelivered: (publication: LocalPublication) => void;
+  /** Some patterns took too long, so their clients can miss a message. */
+  readonly onSkipped: () => void;
 }
 
 export class LocalSubscribers {
@@ -64,14 +66,19 @@ export class LocalSubscribers {
 
   *#recipients(publication: LocalPublication): Generator<Recipients> {
     const { channel, isSharded, isForMonitors = false } = publication;
-    const { interest } = this.#options;
-    const patterns = isSharded || isForMonitors ? [] : (interest.matchingPatterns(channel) ?? []);
+    const patterns = isSharded || isForMonitors ? [] : this.#findPatterns(channel);
     yield* this.#findListeners(publication, patterns, false);
     const alias = aliasOfEvent(publication);
     if (alias === undefined) return;
     // A pattern that matches both channels gets the event once.
-    const others = new Set(interest.matchingPatterns(alias)).difference(new Set(patterns));
+    const others = new Set(this.#findPatterns(alias)).difference(new Set(patterns));
     yield* this.#findListeners({ ...publication, channel: alias }, others, true);
+  }
+
+  #findPatterns(channel: string): readonly Pattern[] {
+    const { patterns, isComplete } = this.#options.interest.matchingPatterns(channel);
+    if (!isComplete) this.#options.onSkipped();
+    return patterns;
   }
 
   *#findListeners(

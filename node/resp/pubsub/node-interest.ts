@@ -27,7 +27,13 @@ export interface Pattern extends Listeners {
 /** The fixed cost of a pattern. */
 const stepsOfPattern = 20;
 
-const noPatterns: readonly Pattern[] = [];
+export interface Matches {
+  readonly patterns: readonly Pattern[];
+  /** False: some patterns took too long, so they are missing although they can match. */
+  readonly isComplete: boolean;
+}
+
+const noMatches: Matches = { patterns: [], isComplete: true };
 
 export class NodeInterest {
   /** Steps of matching patterns since the last reset. */
@@ -39,7 +45,7 @@ export class NodeInterest {
   readonly #monitors = new Map<string, Listeners>();
   readonly #patterns = new Map<string, Pattern>();
   /** The patterns that match a channel, for channels with recent messages. */
-  readonly #matches = new Map<string, readonly Pattern[]>();
+  readonly #matches = new Map<string, Matches>();
 
   /** `onMatched` gets the work of each match with the patterns, also of one that took too long. */
   constructor(threads: number, onMatched: (steps: number) => void) {
@@ -93,8 +99,8 @@ export class NodeInterest {
   /** Number of clients of this node that get a message. -1: the patterns take too long. */
   countReceivers(channel: string, isSharded: boolean): number {
     if (isSharded) return this.countClients('shard', channel);
-    const patterns = this.matchingPatterns(channel);
-    if (patterns === undefined) return -1;
+    const { patterns, isComplete } = this.matchingPatterns(channel);
+    if (!isComplete) return -1;
     let count = this.countClients('channel', channel);
     for (const { total } of patterns) count += total;
     return count;
@@ -105,38 +111,43 @@ export class NodeInterest {
     return (this.#monitors.get('')?.counts[thread] ?? 0) > 0;
   }
 
-  /** Whether clients of a thread get a message. */
+  /** Whether clients of a thread get a message, or can miss it because of a slow pattern. */
   hasReceivers(thread: number, channel: string, isSharded: boolean): boolean {
     const listeners = this.#table(isSharded ? 'shard' : 'channel').get(channel);
     if ((listeners?.counts[thread] ?? 0) > 0) return true;
     if (isSharded) return false;
-    const patterns = this.matchingPatterns(channel) ?? noPatterns;
-    return patterns.some(({ counts }) => (counts[thread] ?? 0) > 0);
+    const { patterns, isComplete } = this.matchingPatterns(channel);
+    return !isComplete || patterns.some(({ counts }) => (counts[thread] ?? 0) > 0);
   }
 
-  /** Undefined: there are so many patterns, or such expensive ones, that the match takes too long. */
-  matchingPatterns(channel: string): readonly Pattern[] | undefined {
-    if (this.#patterns.size === 0) return noPatterns;
+  matchingPatterns(channel: string): Matches {
+    if (this.#patterns.size === 0) return noMatches;
     const known = this.#matches.get(channel);
     if (known !== undefined) return known;
-    const text = Buffer.from(channel, 'latin1');
-    const found: Pattern[] = [];
-    const stepsMax = serverLimits.publishMatchStepsMax;
-    let steps: number = stepsMax;
-    for (const pattern of this.#patterns.values()) {
-      pattern.glob.begin(text, 0, text.length);
-      const matches = pattern.glob.advance(steps);
-      if (matches === undefined) {
-        this.#addSteps(stepsMax);
-        return undefined;
-      }
-      if (matches) found.push(pattern);
-      steps -= pattern.glob.steps + stepsOfPattern;
-    }
-    this.#addSteps(stepsMax - steps);
+    const found = this.#matchPatterns(Buffer.from(channel, 'latin1'));
+    if (!found.isComplete) return found;
     if (this.#matches.size >= serverLimits.matchedChannelsKept) this.#matches.clear();
     if (channel.length <= serverLimits.matchedChannelBytesMax) this.#matches.set(channel, found);
     return found;
+  }
+
+  /** All patterns get equal shares of the steps, so that slow ones can't take the messages of others away. */
+  #matchPatterns(text: Uint8Array): Matches {
+    const patterns: Pattern[] = [];
+    let unfinished = [...this.#patterns.values()];
+    for (const { glob } of unfinished) glob.begin(text, 0, text.length);
+    let steps: number = serverLimits.publishMatchStepsMax;
+    while (unfinished.length > 0 && steps >= unfinished.length) {
+      const share = Math.floor(steps / unfinished.length);
+      unfinished = unfinished.filter((pattern) => {
+        const matches = pattern.glob.advance(share);
+        steps -= pattern.glob.steps + stepsOfPattern;
+        if (matches === true) patterns.push(pattern);
+        return matches === undefined;
+      });
+    }
+    this.#addSteps(serverLimits.publishMatchStepsMax - steps);
+    return { patterns, isComplete: unfinished.length === 0 };
   }
 
   #addSteps(steps: number): void {

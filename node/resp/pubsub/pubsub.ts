@@ -113,6 +113,7 @@ export class PubSub {
     this.#local = new LocalSubscribers({
       ...{ interest, time },
       onDelivered: (publication) => this.#count('deliveredBytes', publication),
+      onSkipped: () => this.#row?.add('droppedMessages', 1),
     });
     this.#mesh = new ThreadMesh(ports, {
       onChanges: (thread, changes) => this.#changeInterest(thread, changes),

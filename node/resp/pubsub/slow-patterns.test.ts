@@ -62,4 +62,22 @@ describe('expensive patterns of subscribers', () => {
       expect(await countMatchesOfTurn(cause)).to.be.below(count / 4);
     });
   }
+
+  it('take no events or messages of other nodes away from other subscribers', async () => {
+    await using served = await serveAny(1, { settings: { notifyKeyspaceEvents: 'K$' } });
+    const { port, services, statistics } = served.nodes[0] ?? expect.fail('no node');
+    await using hostile = await RawClient.connect(port);
+    await using listener = await RawClient.connect(port);
+    const expensive = [...patterns, ...patterns.map((pattern) => `${pattern}c*`)];
+    hostile.command('PSUBSCRIBE', ...expensive);
+    for (const _ of expensive) await readReply(hostile);
+    await runCommand(listener, 'PSUBSCRIBE', '*{t}a*');
+    const [name = ''] = names;
+    await using writer = await RawClient.connect(port);
+    await writer.expect(['SET', name, '1'], '+OK\r\n');
+    expect(await readReply(listener)).to.include(`__keyspace@0__:${name}`);
+    services.pubsub.receiveFromNode({ channel: name, message: Buffer.alloc(0), isSharded: false });
+    expect(await readReply(listener)).to.include(name);
+    expect(statistics.sum('droppedMessages')).to.be.at.least(2);
+  });
 });
