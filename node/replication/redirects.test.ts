@@ -53,10 +53,10 @@ describe('redirects', () => {
     const content = newContent(['demo-0', 'demo-1']);
     storeShardLease(leases, { cluster, clusterId, shard: 0, content });
     /** Another client of the store changes the leader. */
-    const give = async (to: typeof self, epoch: number) => {
+    const give = async (to: typeof self, epoch: number, inSync = [self, other]) => {
       const stored = leases.objects.get(shardLeaseName(cluster, 0));
       if (stored === undefined) throw new Error('no Lease');
-      const given = { leader: to, inSync: [self, other], epoch, revision: epoch + 10 };
+      const given = { leader: to, inSync, epoch, revision: epoch + 10 };
       await leases.client('operator').update(stored, formatShardLease({ ...content, ...given }, 0));
       await scheduler.advance(1);
     };
@@ -85,7 +85,8 @@ describe('redirects', () => {
     expect(calls).to.deep.equal(['starting', '0 to h:1', 'elsewhere']);
     expect(host.otherLeader(0)).to.equal('demo-1');
     calls = [];
-    await give(self, 3);
+    // Another member would have to acknowledge the first entry.
+    await give(self, 3, [self]);
     expect(calls.slice(0, 2)).to.deep.equal(['leader', '0 to -']);
     expect(host.otherLeader(0)).to.equal(undefined);
     await host[Symbol.asyncDispose]();

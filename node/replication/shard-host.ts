@@ -15,6 +15,7 @@ import type { ShardCore } from './core/shard-core.ts';
 import { CutPace } from './cut-pace.ts';
 import { Departure } from './departure.ts';
 import { redirectDuring } from './early-redirects.ts';
+import { emptyBatch } from './empty-batch.ts';
 import { FollowerMemory, type NodeMemory } from './follower-memory.ts';
 import { GatheredShards } from './gathered-shards.ts';
 import { type HandOverOrder, HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
@@ -130,6 +131,7 @@ export class ShardHost implements AsyncDisposable {
       gone: this.#ended,
       totalLoss: options.totalLoss,
       shards,
+      emptyBatch,
       hasVolume: options.volume !== undefined,
       syncsAlways: options.volume?.syncsAlways === true,
       replication: { ...replication, logBytesMax: logBytes / shards, logMemory, broken },

@@ -5,6 +5,7 @@ import type { Effect, Input } from './core/inputs-and-effects.ts';
 import type { ShardLease } from './core/lease.ts';
 import { messageOf } from './core/message-text.ts';
 import { ShardCore } from './core/shard-core.ts';
+import { emptyBatch } from './empty-batch.ts';
 import type { ShardRunner } from './shard-runner.ts';
 import { ShardSplits } from './shard-splits.ts';
 
@@ -33,6 +34,7 @@ class Runner {
     this.core = new ShardCore({
       self: incarnation('demo-1/b'),
       totalLoss: 'Hold',
+      emptyBatch,
       seed: 1,
       gone: new Set(),
       ...options,

@@ -32,6 +32,7 @@ export const profileOf: Readonly<Record<BreakableRule, ProfileName>> = {
   'take-over-drops-pending': 'crashes',
   'take-over-trusts-pending': 'successions',
   'take-over-reads-early': 'inheritances',
+  'take-over-without-entry': 'inheritances',
   'commit-unreconciled': 'messages',
   'hand-over-serving': 'handovers',
   'hand-over-outside-set': 'handovers',

@@ -12,6 +12,8 @@ export class ShardChecker {
   readonly #leaders = new Map<number, Incarnation>();
   /** The first committed batch that begins with each version. */
   readonly #log = new Map<number, Uint8Array>();
+  /** The last epoch in which a leader has sealed each batch, by its text. */
+  readonly #sealedIn = new Map<string, number>();
   readonly #histories = new Map<string, KeyHistory>();
   #acknowledged = 0;
   /** The whole in-sync set has died. According to the guarantees, its data is lost. */
@@ -46,6 +48,19 @@ export class ShardChecker {
     this.#leaders.set(epoch, self);
   }
 
+  recordSealed(batch: Uint8Array, epoch: number): void {
+    this.#sealedIn.set(text(batch), Math.max(epoch, this.#sealedIn.get(text(batch)) ?? 0));
+  }
+
+  /** Clients of a later leader have seen that the writes of this batch are missing, and can rely on that. */
+  #checkFirstCommit(self: Incarnation, batch: Uint8Array): void {
+    const epoch = this.#sealedIn.get(text(batch)) ?? Number.POSITIVE_INFINITY;
+    const later = [...this.#leaders.keys()].find((one) => one > epoch);
+    if (later === undefined) return;
+    const problem = `of epoch ${epoch}, after the leader of epoch ${later} has served without it`;
+    throw new Violation('no-return', `${self} commits ${text(batch)} ${problem}`);
+  }
+
   /** Number of leaderships in this generation. */
   get epochs(): number {
     return this.#leaders.size;
@@ -67,9 +82,12 @@ export class ShardChecker {
       throw new Violation('one-log', `${self} commits in generation ${of}, which has not begun`);
     }
     for (const batch of batches) {
+      // The first entry of a leader has no changes.
+      if (text(batch) === '') continue;
       const version = firstVersionOf(batch);
       const before = this.#log.get(version);
       if (before === undefined) {
+        this.#checkFirstCommit(self, batch);
         this.#log.set(version, batch);
       } else if (Buffer.compare(before, batch) !== 0) {
         throw new Violation('one-log', `${self} commits ${text(batch)}, not ${text(before)}`);
@@ -93,6 +111,7 @@ export class ShardChecker {
   /** A stored copy has all data of the last generation. Only the log begins again. */
   continueAs(of: Generation): void {
     this.generation = of;
+    this.#sealedIn.clear();
     this.#acknowledged = 0;
     for (const history of this.#histories.values()) history.generations.set(this.shard, of);
   }
@@ -105,6 +124,7 @@ export class ShardChecker {
     this.hasLostWrites = true;
     this.#acknowledged = 0;
     this.#log.clear();
+    this.#sealedIn.clear();
     for (const [key, history] of this.#histories) {
       this.#histories.set(key, history.withoutAnswers());
     }

@@ -32,6 +32,7 @@ export interface EngineOptions {
   readonly onDrop: (shard: number) => void;
   /** Breaks the rule `split-ignored`: a leader still serves slots that it has given away. */
   readonly isSplitIgnored: boolean;
+  readonly onSeal: (shard: number, content: Uint8Array) => void;
   /** Called before a batch of this node becomes visible (`onCommit`), or entries of another leader (`onApply`). */
   readonly onCommit: (shard: number, content: Uint8Array) => void;
   readonly onApply: (shard: number, contents: readonly Uint8Array[]) => void;
@@ -212,6 +213,7 @@ export class SimulatedEngine implements ShardEngine {
     if (commands === 0 || batch.sealed !== undefined) return undefined;
     const content = encodeChanges('batch', batch.gathered);
     batch.sealed = content;
+    this.#options.onSeal(shard, content);
     return { batch: batch.number, content, writers: 1n, commands };
   }
 

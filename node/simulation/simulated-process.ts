@@ -81,6 +81,7 @@ export class Process {
       },
       onDrop: (shard) => cluster.checkDrop(self, shard),
       isSplitIgnored: world.broken === 'split-ignored',
+      onSeal: (shard, content) => this.#sealed(shard, content),
       onCommit: (shard, content) => this.#committed(shard, content),
       onApply: (shard, contents) => this.#applied(shard, contents),
     });
@@ -253,6 +254,11 @@ export class Process {
       },
       onFault: failure,
     });
+  }
+
+  #sealed(shard: number, content: Uint8Array): void {
+    const serving = this.engine.serving(shard);
+    if (serving.role === 'leader') this.cluster.checker(shard).recordSealed(content, serving.epoch);
   }
 
   /** Checks a batch that this node committed as the leader. */

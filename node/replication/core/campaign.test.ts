@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { emptyBatch } from '../empty-batch.ts';
 import { epoch, generation, incarnation, revision } from './identity.ts';
 import type { Effect, Input } from './inputs-and-effects.ts';
 import type { ShardLease } from './lease.ts';
@@ -13,6 +14,7 @@ describe('the campaign of a replica that never gave a promise', () => {
     const core = new ShardCore({
       self,
       totalLoss: 'Hold',
+      emptyBatch,
       seed: 1,
       gone: new Set(),
       hasSlots: false,

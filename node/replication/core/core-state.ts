@@ -11,7 +11,7 @@ import {
 import type { CoreEvent, CoreServing, Effect, Input, TotalLoss } from './inputs-and-effects.ts';
 import type { CurrentLease, LeaseEdit } from './lease.ts';
 import type { LogMemory } from './log-memory.ts';
-import type { Position } from './position.ts';
+import type { LogEntry, Position } from './position.ts';
 import type { Log } from './replica-log.ts';
 import type { MessageBody, ShardMessage } from './replica-messages.ts';
 import type { Backoff } from './request-backoff.ts';
@@ -33,6 +33,8 @@ export interface CoreOptions {
   /** Seeds the random part of waits. */
   readonly seed: number;
   readonly replication: ReplicationOptions;
+  /** A batch that changes nothing, in the format of the engine. A new leader appends it. */
+  readonly emptyBatch: Pick<LogEntry, 'content' | 'checksum'>;
   /** Shards of the cluster. Many of them can lose their leader at the same time. The default is a few. */
   readonly shards?: number;
   /** False for a new shard until its parent gives it slots. The default is true. */
@@ -64,8 +66,8 @@ export interface Leadership {
   readonly generation: Generation;
   readonly sinceMs: number;
   /**
-   * Entries up to this sequence were pending when the leadership began. They commit before the
-   * leader serves anything (rule: take-over-reads-early).
+   * Entries up to this sequence were pending when the leadership began, with its empty entry. They
+   * commit before the leader serves anything (rule: take-over-reads-early).
    */
   readonly inheritedTo: number;
   /**

@@ -7,6 +7,7 @@
  * values that the shell reads after each step (`wakeAtMs`, `leading`).
  */
 
+import { emptyBatch } from '../empty-batch.ts';
 import { epoch, generation, type Incarnation, incarnation, revision } from './identity.ts';
 import type { Effect, Input } from './inputs-and-effects.ts';
 import type { ShardLease } from './lease.ts';
@@ -96,6 +97,7 @@ function trioOf(): Trio {
         self,
         gone: new Set(),
         totalLoss: 'Hold',
+        emptyBatch,
         seed: 1,
         replication: { minInSync: 2, promiseMs: 1_000, logBytesMax: 1024 * 1024 },
       }),

@@ -2,6 +2,7 @@ import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { describe, it } from 'mocha';
+import { emptyBatch } from '../empty-batch.ts';
 import { epoch, generation, type Incarnation, incarnation, revision } from './identity.ts';
 import type { Effect, Input } from './inputs-and-effects.ts';
 import type { ShardLease } from './lease.ts';
@@ -40,6 +41,7 @@ class Replica {
       self,
       gone: new Set(),
       totalLoss: 'Hold',
+      emptyBatch,
       seed: 1,
       replication: { minInSync: 1, promiseMs: 1_000, logBytesMax: 200 },
     });

@@ -1,6 +1,6 @@
 /**
- * Begins and ends leaderships (rules: take-over-trusts-pending, serve-after-step-down). Both follow
- * the Lease, and neither sends a request to the API server.
+ * Begins and ends leaderships (rules: take-over-trusts-pending, take-over-without-entry,
+ * serve-after-step-down). Both follow the Lease, and neither sends a request to the API server.
  *
  * A leadership ends with any higher epoch, with a Lease that names another leader or none, and with
  * a newer generation. It doesn't end when the Lease is lost or the API server is unavailable. No
@@ -23,7 +23,7 @@ import type { LeadCause, StepDownReason } from './inputs-and-effects.ts';
 import { type CurrentLease, isFree } from './lease.ts';
 import { emitApplied } from './split.ts';
 import { isReplicaExpected } from './staying.ts';
-import { hasUnusedLoadedCopy } from './stored-copy.ts';
+import { hasUnusedLoadedCopy, storeEntries } from './stored-copy.ts';
 
 export function followLease(state: State): void {
   const lease = state.tracker.current;
@@ -122,6 +122,12 @@ function beginLeadership(state: State, lease: CurrentLease): void {
     const entries = log.apply(log.last.sequence);
     if (entries.length > 0) emitApplied(state, entries);
   }
+  const cause = causeOf(state, lease);
+  // Members can leave the set before the volume has the empty entry, because it contains no data.
+  const isStored = state.unstored === 0;
+  if (state.hasSlots && (cause === 'Campaign' || cause === 'TakeOver')) {
+    appendEmptyEntry(state, lease);
+  }
   state.following = undefined;
   state.leadership = {
     epoch: lease.epoch,
@@ -133,7 +139,7 @@ function beginLeadership(state: State, lease: CurrentLease): void {
     targets: [],
     alone: false,
     almostAlone: false,
-    isStored: state.unstored === 0,
+    isStored,
     batchEnd: undefined,
     commitMessageDueMs: undefined,
     batchStart: log.applied.sequence,
@@ -150,11 +156,22 @@ function beginLeadership(state: State, lease: CurrentLease): void {
   if (state.hasSlots) state.data = { kind: 'present', generation: lease.generation, used: true };
   state.campaignRead = undefined;
   state.writes.succeeded();
-  const cause = causeOf(state, lease);
   emitEvent(state, { kind: 'leading', epoch: lease.epoch, generation: lease.generation, cause });
   if (cause === 'Restart') {
     emitEvent(state, { kind: 'total-loss', generation: lease.generation, action: 'reset' });
   }
+}
+
+/**
+ * Another member can hold a pending entry that this leader lacks, and would commit it as a later leader.
+ * The empty entry replaces it before any client learns that its writes are missing (rule: take-over-without-entry).
+ */
+function appendEmptyEntry(state: State, { epoch }: CurrentLease): void {
+  if (isBroken(state, 'take-over-without-entry')) return;
+  const { log, options } = state;
+  const entry = { epoch, sequence: log.last.sequence + 1, ...options.emptyBatch };
+  log.append(entry);
+  if (options.hasVolume) storeEntries(state, [entry]);
 }
 
 function causeOf(state: State, lease: CurrentLease): LeadCause {

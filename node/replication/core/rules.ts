@@ -35,6 +35,7 @@ export const breakableRules = {
   'take-over-drops-pending': 'a new leader keeps its pending entries',
   'take-over-trusts-pending': 'a new leader replicates its pending entries again',
   'take-over-reads-early': 'a new leader serves no read before its inherited entries are committed',
+  'take-over-without-entry': 'a new leader commits an entry of its own epoch before it serves',
   'commit-unreconciled': 'a commit index is applied only to entries reconciled in this epoch',
   'hand-over-serving': 'nothing is served while a hand-over is unresolved',
   'hand-over-outside-set': 'leadership is handed to a confirmed member only',

@@ -314,6 +314,7 @@ function coreOf([self = '', ...words]: string[]): ShardCore {
     totalLoss: given.get('loss') === 'Hold' ? 'Hold' : 'Reset',
     seed: Number(given.get('seed') ?? 1),
     replication: replicationOf(given),
+    emptyBatch: contentOf('empty'),
     shards: Number(given.get('shards') ?? 0),
     hasSlots: given.get('slots') !== 'none',
     hasVolume: given.has('volume'),
