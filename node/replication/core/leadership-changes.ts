@@ -1,6 +1,7 @@
 /**
- * Begins and ends leaderships (rules: take-over-trusts-pending, take-over-without-entry,
- * serve-after-step-down). Both follow the Lease, and neither sends a request to the API server.
+ * Begins and ends leaderships
+ * (rules: take-over-trusts-pending, take-over-without-entry, serve-after-step-down).
+ * Both follow the Lease, and neither sends a request to the API server.
  *
  * A leadership ends with any higher epoch, with a Lease that names another leader or none, and with
  * a newer generation. It doesn't end when the Lease is lost or the API server is unavailable. No

@@ -170,6 +170,17 @@ describe('transactions on the port any', () => {
       await client.expect(['EXEC'], '*1\r\n+OK\r\n');
     }));
 
+  it('name the limit of bytes if two long values exceed it', () =>
+    withNodes(async ({ nodes }, client) => {
+      const { valueBytesMax } = nodes[0]?.engine.arena.options ?? expect.fail('no node');
+      const value = 'v'.repeat(valueBytesMax * 0.75);
+      await client.expect(['MULTI'], '+OK\r\n');
+      await client.expect(['SET', 'a', value], '+QUEUED\r\n');
+      const error = await client.command('SET', 'a', value).line();
+      expect(error).to.match(/^-ERR a transaction may have at most \d+ bytes of commands/);
+      expect(await client.command('EXEC').line()).to.match(/^-EXECABORT /);
+    }));
+
   it('can SELECT the database of the connection, but no other one', () =>
     withNodes(async (_, client) => {
       for (const database of ['0', '1', '5']) {

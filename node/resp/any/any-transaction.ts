@@ -79,16 +79,14 @@ export class AnyTransaction {
     // As in Redis, EXEC can still succeed after these errors.
     if (row.name === 'MULTI') return messages.NESTED_MULTI;
     if (row.name.startsWith('WATCH')) return messages.WATCH_IN_TRANSACTION;
-    const { allowance, database, isPerSlot } = this.#options;
+    const { database, isPerSlot } = this.#options;
     const command = (row.group === 'scripting' && this.#addSource(row, reader)) || given;
-    const isLong =
-      this.#arguments + reader.count > engineLimits.transactionArgumentsMax ||
-      this.#bytes + command.length > allowance.commandBytesMax;
     const split = isPerSlot && database === 0 ? splitCommand(row, reader) : undefined;
-    const problem = this.#findProblem(row, reader, split !== undefined);
-    if (problem !== undefined || isLong) {
+    const problem =
+      this.#findProblem(row, reader, split !== undefined) ?? this.#findExcess(reader, command);
+    if (problem !== undefined) {
       this.abort();
-      return problem ?? messages.LONG_TRANSACTION;
+      return problem;
     }
     if (this.#isAborted) return messages.QUEUED;
     // From database 1 on, each of these commands belongs to the slot of the database.
@@ -140,6 +138,16 @@ export class AnyTransaction {
     if (source === undefined) return undefined;
     this.#sources.add(name);
     return withSource(row, reader, source);
+  }
+
+  /** Returns the error if the transaction would be too long with this command. */
+  #findExcess({ count }: CommandReader, { length }: Uint8Array): string | undefined {
+    const { commandBytesMax } = this.#options.allowance;
+    if (this.#bytes + length > commandBytesMax) {
+      return `-ERR a transaction may have at most ${commandBytesMax} bytes of commands: send several, or a pipeline without MULTI\r\n`;
+    }
+    const hasTooMany = this.#arguments + count > engineLimits.transactionArgumentsMax;
+    return hasTooMany ? messages.LONG_TRANSACTION : undefined;
   }
 
   /** Returns the error of a command that can't be in this transaction. */
