@@ -2021,7 +2021,7 @@ spec:
                         Default: 1/128 of the memory limit, divided by the data threads, at most 32.
                         With one thread, 1 MiB holds 2,000 subscriptions. Each thread reserves four times this memory.
                         So raise resources.limits.memory in the same change, by 7 MiB for each MiB and thread.
-                        The operator doesn't check whether the data still fits. A change replaces all pods, one at a time.
+                        A change replaces all pods, one at a time.
                       type: integer
                       format: int32
                       minimum: 1
@@ -2272,7 +2272,6 @@ spec:
                     Multiplies the time (50 ms) and the memory (2 MiB) of a script, and the time of a transaction.
                     Default: 1. Each further step takes up to 96 MiB for each data thread from the memory for data.
                     So raise resources.limits.memory in the same change, by 125 MiB for each step and thread (150 MiB with TLS).
-                    The operator doesn't check whether the data still fits.
                     failover.promiseMilliseconds must be at least 250 times this factor. A change replaces all pods, one at a time.
                   type: integer
                   format: int32

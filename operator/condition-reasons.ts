@@ -280,7 +280,7 @@ export const reasons = {
     },
     Invalid: {
       status: false,
-      meaning: 'The spec contradicts itself.',
+      meaning: 'The spec contradicts itself, or leaves too little memory for the data.',
       action: 'Change the spec as the message describes.',
     },
     CertificateInvalid: {

@@ -1,22 +1,22 @@
 import { readFileSync } from 'node:fs';
+import { engineLimits } from '@r-db/node/engine/limits.ts';
 import { computeMemoryBudget } from '@r-db/node/server/memory-budget.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { leastMemoryMebibytes, type MemoryNeeds } from './least-memory.ts';
+import { dataBudgetMebibytes, leastMemoryMebibytes, type MemoryNeeds } from './least-memory.ts';
 
 const mebibyte = 1024 ** 2;
 
+const askNode = (limitMebibytes: number, needs: MemoryNeeds) =>
+  computeMemoryBudget({
+    ...{ memoryLimitBytes: limitMebibytes * mebibyte, origin: 'test' },
+    ...{ ...needs, percent: needs.budgetPercent, connectionsMax: needs.connections ?? 10_000 },
+    ...{ keyBytesMax: 64 * 1024, valueBytesMax: 16 * mebibyte },
+  });
+
 function canStart(limitMebibytes: number, needs: MemoryNeeds): boolean {
   try {
-    computeMemoryBudget({
-      ...{
-        memoryLimitBytes: limitMebibytes * mebibyte,
-        origin: 'test',
-        percent: needs.budgetPercent,
-      },
-      ...{ ...needs, connectionsMax: needs.connections ?? 10_000 },
-      ...{ keyBytesMax: 64 * 1024, valueBytesMax: 16 * mebibyte },
-    });
+    askNode(limitMebibytes, needs);
     return true;
   } catch {
     return false;
@@ -48,6 +48,18 @@ describe('the least memory of a node', () => {
       }
     });
   }
+
+  it('leaves as much of a higher limit for data as nodes do', () => {
+    for (const needs of cases.map((one) => ({ ...one, budgetPercent: 75 }))) {
+      for (const more of [0, 500, 4000, 14_000]) {
+        const limit = leastMemoryMebibytes(needs) + more;
+        const { budgetBytes, unusedBytes } = askNode(limit, needs);
+        const writable = (budgetBytes + unusedBytes) * (1 - 1 / engineLimits.heapReserveParts);
+        const difference = writable / mebibyte - dataBudgetMebibytes(limit, needs);
+        expect(difference, `${JSON.stringify(needs)}: ${limit} MiB`).to.be.within(-0.01, 1);
+      }
+    }
+  });
 
   it('is nearly what the API server checks for default settings, and never less', () => {
     const crd = readFileSync(new URL('../crds/rdbclusters.rdb.dev.yaml', import.meta.url), 'utf8');

@@ -32,6 +32,13 @@ export function leastMebibytesForPercent(budgetPercent: number): number {
   return Math.ceil((memory.dataMebibytesMin * 100) / budgetPercent);
 }
 
+/** Returns the whole MiB that a node with this limit has for data, which clients see as `maxmemory`. */
+export function dataBudgetMebibytes(limitMebibytes: number, needs: MemoryNeeds): number {
+  const left = limitMebibytes - reservedMebibytes(limitMebibytes, needs);
+  const data = Math.min((limitMebibytes * needs.budgetPercent) / 100, left);
+  return Math.floor(data * memory.writableShare);
+}
+
 /** Returns the part of a limit that a node reserves for everything but data. Both are in MiB. */
 function reservedMebibytes(limit: number, needs: MemoryNeeds): number {
   const { threads, connections = memory.defaultConnections, scriptLimitFactor = 1 } = needs;

@@ -342,6 +342,10 @@ export const limits = {
   nodeMemory: {
     limitMebibytesMin: 512,
     dataMebibytesMin: 64,
+    /** The part of the memory for data that writes can fill. The rest is a reserve for removals. */
+    writableShare: 8 / 9,
+    /** Leaders refuse writes while a follower has less free. Nodes report their budget without it. */
+    keptFreeMebibytes: 8,
     /** The process, `rdb`, and the main thread's part of the arena. */
     processMebibytes: 121.25,
     threadMebibytes: 41.25,

@@ -7,6 +7,8 @@ export const labelCluster = labelNames.cluster;
 export const annotations = {
   /** On pods and StatefulSets: hash of the pod template. */
   templateHash: 'rdb.dev/template-hash',
+  /** On StatefulSets: the MiB that each new pod has for data. */
+  dataBudget: 'rdb.dev/data-budget-mebibytes',
   /** Hash of the fields that the operator last wrote into an object. */
   appliedHash: 'rdb.dev/applied-hash',
   /** On StatefulSets of version 0.1: a copy of the hash seed. The operator removes it. */

@@ -41,6 +41,7 @@ import { readAcceptance } from './plan/data-loss-acceptance.ts';
 import { findVersionProblems } from './plan/earlier-nodes.ts';
 import { findExternalAddresses } from './plan/external-addresses.ts';
 import { findLosses } from './plan/lost-shards.ts';
+import { findBudgetProblems } from './plan/lower-budget.ts';
 import { imageOf } from './plan/node-image.ts';
 import { planReplacement } from './plan/plan-replacement.ts';
 import { withEffectiveMinInSync } from './plan/serving-copies.ts';
@@ -104,7 +105,11 @@ export async function reconcile(
     cluster,
     resolved: {
       ...resolved,
-      problems: [...findVersionProblems({ cluster, observed, tools }), ...resolved.problems],
+      problems: [
+        ...findVersionProblems({ cluster, observed, tools }),
+        ...resolved.problems,
+        ...findBudgetProblems({ cluster, observed, figures }),
+      ],
       externalAddresses: findExternalAddresses(observed, hosts),
     },
     acceptance: readAcceptance(await reloadAcceptance(tools, cluster), observed),

@@ -1,6 +1,11 @@
 /** Fills in spec fields that depend on other fields, and validates the spec. */
 import type { ExternalAddresses } from '@r-db/proto/external-addresses.ts';
-import { leastMebibytesForPercent, leastMemoryMebibytes } from './least-memory.ts';
+import {
+  dataBudgetMebibytes,
+  leastMebibytesForPercent,
+  leastMemoryMebibytes,
+  type MemoryNeeds,
+} from './least-memory.ts';
 import { limits } from './limits.ts';
 import { unitsRoundedUp } from './quantity.ts';
 import type { RDbCluster, RDbClusterSpec, TotalLoss } from './rdbcluster.ts';
@@ -47,7 +52,7 @@ export interface SpecWarning {
 export function resolveSpec(cluster: RDbCluster): Resolved {
   const { spec } = cluster;
   const threads = threadsOf(spec);
-  const memoryLimitBytes = unitsRoundedUp(spec.resources.limits?.['memory'] ?? '') ?? 0;
+  const memoryLimitBytes = memoryLimitOf(spec);
   const problems = findProblems(cluster, threads, memoryLimitBytes);
   const persistence = persistenceOf(spec, memoryLimitBytes);
   // A volume can bring back what a restart in an empty state would lose.
@@ -60,6 +65,26 @@ export function resolveSpec(cluster: RDbCluster): Resolved {
     persistence,
     problems,
     warnings: findWarnings(cluster, memoryLimitBytes),
+  };
+}
+
+/** Returns the whole MiB that each node has for data with this spec. */
+export const resolveDataBudget = (cluster: RDbCluster): number =>
+  dataBudgetMebibytes(memoryLimitOf(cluster.spec) / mebibyte, memoryNeedsOf(cluster));
+
+const memoryLimitOf = ({ resources }: RDbClusterSpec): number =>
+  unitsRoundedUp(resources.limits?.['memory'] ?? '') ?? 0;
+
+function memoryNeedsOf(cluster: RDbCluster): MemoryNeeds {
+  const { spec } = cluster;
+  return {
+    threads: threadsOf(spec),
+    connections: spec.clients?.maxConnections,
+    subscriptionMebibytes: spec.clients?.subscriptionMebibytes,
+    scriptLimitFactor: spec.scriptLimitFactor,
+    budgetPercent: spec.memory.budgetPercent,
+    usesTls: certificateSecretOf(cluster) !== undefined,
+    hasVolume: spec.persistence?.mode === 'Log',
   };
 }
 
@@ -111,13 +136,9 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
         `raise failover.promiseMilliseconds to ${promiseMsMin}`,
     );
   }
-  const { maxConnections: connections, subscriptionMebibytes } = spec.clients ?? {};
-  const { budgetPercent } = spec.memory;
-  const neededMebibytes = leastMemoryMebibytes({
-    ...{ threads, connections, subscriptionMebibytes, scriptLimitFactor, budgetPercent },
-    usesTls: certificateSecretOf(cluster) !== undefined,
-    hasVolume: spec.persistence?.mode === 'Log',
-  });
+  const memoryNeeds = memoryNeedsOf(cluster);
+  const { connections, subscriptionMebibytes, budgetPercent } = memoryNeeds;
+  const neededMebibytes = leastMemoryMebibytes(memoryNeeds);
   if (memoryLimitBytes < neededMebibytes * mebibyte) {
     const needs = `${threads} data threads${connections === undefined ? '' : ` and ${connections} connections`}`;
     const remedies = [

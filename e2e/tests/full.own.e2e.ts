@@ -69,6 +69,16 @@ describe('a cluster whose memory is full', function fullCluster() {
     await expectAllThere();
   });
 
+  it('refuses a memory limit that is too low for its data', async () => {
+    const patch = JSON.stringify({ spec: { resources: { limits: { memory: '512Mi' } } } });
+    const of = ['rdb', '-n', cluster.namespace, cluster.name];
+    await kubectl('patch', ...of, '--type=merge', '--patch', patch);
+    await kubectl('wait', ...of, '--for=condition=ConfigurationValid=False', '--timeout=60s');
+    const conditions = await kubectl('get', ...of, '-o', 'jsonpath={.status.conditions}');
+    expect(conditions).to.match(/from 308Mi to 125Mi, and the data needs \d+Mi/);
+    expect(await memoryLimits()).to.deep.equal(['768Mi', '768Mi', '768Mi']);
+  });
+
   it('keeps everything when its memory limit is raised, and accepts writes after that', async () => {
     const patch = JSON.stringify({ spec: { resources: { limits: { memory: '1Gi' } } } });
     const of = ['rdb', '-n', cluster.namespace, cluster.name];

@@ -2,7 +2,7 @@ import type { V1StatefulSetSpec } from '@kubernetes/client-node';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { annotations, objectNames, podSelector } from '../object-names.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
-import type { Persistence } from '../resolve-spec.ts';
+import { type Persistence, resolveDataBudget } from '../resolve-spec.ts';
 import { buildOwnedObject } from './owned-object.ts';
 import type { PodTemplate } from './pod-template.ts';
 import { buildClaimTemplates } from './volumes.ts';
@@ -38,7 +38,10 @@ export function buildStatefulSet(
     kind: 'StatefulSet',
     name: names.statefulSet,
     component: 'node',
-    annotations: { [annotations.templateHash]: template.hash },
+    annotations: {
+      [annotations.templateHash]: template.hash,
+      [annotations.dataBudget]: String(resolveDataBudget(cluster)),
+    },
     body: { spec },
   });
 }

@@ -1,0 +1,85 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { limits as nodeLimits } from '@r-db/node/replication/limits.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { RDbClusterSpec } from '../rdbcluster.ts';
+import { World } from '../testing/world.ts';
+
+const mebibyte = 1024 ** 2;
+const withLimit = (memory: string) => ({ resources: { limits: { memory } } });
+
+describe('a spec that leaves less memory for data', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  /** Each of three nodes has all data. They have 491 MiB for it. */
+  async function fillCluster(dataMebibytes: number): Promise<void> {
+    world.create({ shards: 6, replicationFactor: 3, threads: 1, ...withLimit('1Gi') });
+    world.budgetBytes = 491.9 * mebibyte - nodeLimits.followerFreeBytesMin;
+    const bytes = (dataMebibytes * mebibyte) / 6;
+    for (let shard = 0; shard < 6; shard++) world.loads.set(shard, { bytes });
+    await world.settle();
+  }
+
+  const readTemplate = () => world.get(resourceTypes.StatefulSet, 'demo').spec?.['template'];
+
+  /** Returns whether the StatefulSet has got another template. */
+  async function applyChange(change: Partial<RDbClusterSpec>): Promise<boolean> {
+    const before = JSON.stringify(readTemplate());
+    world.editSpec(change);
+    await world.reconcile();
+    return JSON.stringify(readTemplate()) !== before;
+  }
+
+  const changes: Readonly<Record<string, Partial<RDbClusterSpec>>> = {
+    'a lower limit': withLimit('768Mi'),
+    'a lower percentage': { memory: { budgetPercent: 30, whenFull: 'Refuse' } },
+    'more threads': { threads: 3 },
+    'larger scripts': { scriptLimitFactor: 2 },
+  };
+  for (const [name, change] of Object.entries(changes)) {
+    it(`is refused until the data fits: ${name}`, async () => {
+      await fillCluster(450);
+      expect(await applyChange(change)).to.equal(false);
+      await world.settle();
+      expect(world.eventReasons()).not.to.include('ReplacingNode');
+      expect(world.reasonOf('Ready')).to.equal('ConfigurationInvalid');
+      expect(world.condition('ConfigurationValid')?.message).to.match(
+        /from 491Mi to \d+Mi, and the data needs 482Mi: raise/,
+      );
+      world.loads.clear();
+      await world.settle(100);
+      expect(world.eventReasons()).to.include('ReplacingNode');
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+    });
+  }
+
+  const harmless: Readonly<Record<string, Partial<RDbClusterSpec>>> = {
+    'more nodes': { nodes: 6 },
+    'fewer copies': { replicationFactor: 2 },
+    eviction: { memory: { budgetPercent: 75, whenFull: 'EvictLRU' } },
+  };
+  for (const [name, change] of Object.entries(harmless)) {
+    it(`is applied together with ${name}`, async () => {
+      await fillCluster(400);
+      expect(await applyChange({ ...withLimit('768Mi'), ...change })).to.equal(true);
+    });
+  }
+
+  it('can undo a higher limit that has not reached all pods, also in a full cluster', async () => {
+    await fillCluster(483);
+    expect(await applyChange(withLimit('64Gi'))).to.equal(true);
+    expect(await applyChange(withLimit('1Gi'))).to.equal(true);
+  });
+
+  it('waits until a new operator has measured the data', async () => {
+    await fillCluster(10);
+    world.editSpec(withLimit('768Mi'));
+    await world.reconcile({ figures: undefined });
+    expect(world.condition('ConfigurationValid')?.message).to.include('has not measured');
+    expect(await applyChange({})).to.equal(true);
+  });
+});
