@@ -71,7 +71,7 @@ describe('a command that may crash nodes', () => {
   it('is reported by the leader before the error ends its process', () => {
     const engine = {
       ...{ allocateBuffer: () => 8, view: () => new Uint8Array(64), openConnection: () => 1 },
-      ...{ allowSlices: () => {}, setDatabase: () => {} },
+      ...{ allowSlices: () => {}, setDatabase: () => {}, arena: { memory: new Int32Array(1) } },
       execute: () => {
         throw new Error('memory access out of bounds');
       },
