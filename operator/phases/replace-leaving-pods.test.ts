@@ -11,6 +11,8 @@ import { World } from '../testing/world.ts';
 
 const image = 'rdb.dev/r-db:next';
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+/** Volumes need memory. With the same limit, the operator would refuse them in a full cluster. */
+const resources = { limits: { memory: '1100Mi' } };
 
 describe('a new template while nodes leave', () => {
   let world: World;
@@ -71,7 +73,7 @@ describe('a new template while nodes leave', () => {
 
   for (const [name, spec, shardMiB, nodes, change] of [
     ['two copies', { replicationFactor: 2 }, 200, 2, {}],
-    ['new volumes', { replicationFactor: 2 }, 200, 2, { persistence }],
+    ['new volumes', { replicationFactor: 2 }, 200, 2, { persistence, resources }],
     ['one copy on full nodes with volumes', { persistence }, 400, 2, {}],
     ['one copy that fits on leaving nodes', {}, 250, 2, {}],
     ['one copy and one staying node', {}, 250, 1, {}],

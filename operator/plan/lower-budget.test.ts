@@ -69,6 +69,14 @@ describe('a spec that leaves less memory for data', () => {
     });
   }
 
+  it('counts leaving nodes only if the data must stay on them', async () => {
+    await fillCluster(600);
+    world.editSpec({ replicationFactor: 1 });
+    await world.settle();
+    expect(await applyChange({ ...withLimit('768Mi'), nodes: 2 })).to.equal(false);
+    expect(await applyChange({ nodes: 1 })).to.equal(true);
+  });
+
   it('can undo a higher limit that has not reached all pods, also in a full cluster', async () => {
     await fillCluster(483);
     expect(await applyChange(withLimit('64Gi'))).to.equal(true);

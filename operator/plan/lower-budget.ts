@@ -25,8 +25,10 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   const change = `the spec lowers the memory for data of each node from ${before}Mi to ${budget}Mi`;
   if (figures === undefined) return [`${change}, and the operator has not measured the data yet`];
   if (!hasOnlyLargerNodes(figures, budget)) return [];
-  const copiedBytes = sumShardBytes(figures) * cluster.spec.replicationFactor;
-  const share = copiedBytes / wantedNodes(cluster) / mebibyte;
+  const data = (sumShardBytes(figures) * cluster.spec.replicationFactor) / mebibyte;
+  const wanted = wantedNodes(cluster);
+  // If the wanted nodes are too few even now, the data stays on all nodes.
+  const share = data / (data / wanted > before ? Math.max(wanted, figures.nodes.size) : wanted);
   const needed = Math.ceil((share * 100) / limits.memoryFullPercent) + keptFreeMebibytes;
   if (needed <= budget) return [];
   return [
