@@ -104,8 +104,7 @@ describe('a cluster whose shards split', function () {
     for await (const { key } of client.scan()) streamed.push(Buffer.from(key).toString());
     expect(streamed.sort()).to.deep.equal(keys);
     expect(client.topology().shards.map(({ shard }) => shard)).to.deep.equal([0, 1, 2, 3, 4]);
-    // The nodes answer at different times. So a failover on a busy machine can hide a shard for a moment.
-    while ((await sumOfMetric('rdb_shards_led')) !== 5) await new Promise(setImmediate);
+    expect(await sumOfMetric('rdb_shards_led')).to.equal(5);
   }
 
   async function scanNode(node: Redis): Promise<string[]> {
