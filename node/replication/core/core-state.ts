@@ -66,7 +66,7 @@ export interface Leadership {
   readonly generation: Generation;
   readonly sinceMs: number;
   /**
-   * Entries up to this sequence were pending when the leadership began, with its empty entry. They
+   * Entries up to this sequence are the inherited ones and the leader's empty entry. They
    * commit before the leader serves anything (rule: take-over-reads-early).
    */
   readonly inheritedTo: number;

@@ -1,5 +1,5 @@
 /**
- * Lets a leader notify other nodes of elements that their clients wait for. A follower's own copy shows them
+ * Lets a leader notify other nodes of elements that their clients wait for. A follower sees these elements
  * only with the next commit index, and a node without a copy never sees them.
  *
  * A notification is only a hint. Without it, the client's node repeats the command after `elementRetryMs`.

@@ -158,7 +158,7 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     router.send(this);
   }
 
-  /** Repeats the command when the leader reports an arrival for this attempt; 0: for none. */
+  /** Repeats the command when the leader reports an arrival for the attempt with this number. 0 stops listening. */
   #listenForArrival(number: number): void {
     const { router, runner } = this.#options;
     router.arrivalListeners.delete(this.#listenedNumber);
