@@ -34,9 +34,7 @@ async function disturbNodes(served: AnyNodes, random: Random, isOver: () => bool
     commits?.seal(shard);
     if (random(10) === 0) commits?.setReplicated(shard, random(5) > 0);
     if (random(5) === 0) served.lead(shard, shard % length);
-    if (random(100) > 0) continue;
-    served.nodes[shard % length]?.engine.publish(shard, { role: 'starting' });
-    commits?.resolve(shard, 'unknown');
+    if (random(100) === 0) commits?.endLeadership(shard);
   }
   for (let shard = 0; shard < shards; shard++) {
     served.lead(shard, shard % length);

@@ -82,6 +82,17 @@ export class TestCommits {
     this.#report(shard, batch, outcome);
   }
 
+  /** Ends the leadership. Unsealed writes are dropped too, because they would block the next leadership. */
+  endLeadership(shard: number): void {
+    const { engine, batches, onBatchOver } = this.#options;
+    engine.publish(shard, { role: 'starting' });
+    this.resolve(shard, 'unknown');
+    this.sessions(shard).dropGathered();
+    if (!engine.rollback(shard)) throw new Error(`shard ${shard} is busy`);
+    batches.abandon(shard);
+    onBatchOver(shard);
+  }
+
   #seal(shard: number): Exclude<ReturnType<Engine['seal']>, 'busy'> {
     const sealed = this.#options.engine.seal(shard);
     if (sealed === 'busy') throw new Error(`shard ${shard} is busy`);
