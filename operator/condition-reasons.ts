@@ -263,7 +263,8 @@ export const reasons = {
     Valid: { status: true, meaning: 'The spec is valid.', action: nothing },
     VolumeTooSmall: {
       status: false,
-      meaning: 'A volume is smaller than the spec demands, and can not grow.',
+      meaning:
+        'A volume is smaller than the spec demands. It can not grow, or has not grown in 10 minutes.',
       action:
         'Use a StorageClass with allowVolumeExpansion, or lower persistence.volumeClaim.size. Without that field, the size follows resources.limits.memory.',
     },

@@ -32,6 +32,7 @@ export const events = {
     'There has been no address for clients outside of Kubernetes for minutes.',
   Restored: 'The cluster has all keys of the backup in `spec.restoreFrom`.',
   RestoreFailed: 'The cluster lacks keys of the backup in `spec.restoreFrom`.',
+  RestoreCancelled: 'Somebody has removed `spec.restoreFrom` before the restore had ended.',
   NotEnoughRoom: 'The wanted nodes can not hold the data, so the operator does not move it.',
   Hibernating: 'The operator stops all pods, because spec.hibernate is true.',
   VolumesChanging:

@@ -56,6 +56,8 @@ export const limits = {
    * shorter than a minute, the shortest interval of a schedule.
    */
   backupEarlyMs: 30_000,
+  /** A volume that has not grown by then is reported. Disks of clouds need some minutes. */
+  volumeGrowthMs: 600_000,
   /** Interval of reconciles without any event. They write nothing if nothing has changed. */
   resyncMs: 60_000,
   /** Without a sign of a fault, Leases are compared with the knowledge of nodes at most this often. */

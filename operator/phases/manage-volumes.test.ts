@@ -57,6 +57,27 @@ describe('the volumes of a cluster', () => {
     expect(sizes()).to.deep.equal(['8Gi', '2Gi', '8Gi']);
   });
 
+  it('are reported while the storage system ignores their new size', async () => {
+    const setCapacity = (storage: string) => {
+      const status = { phase: 'Bound', capacity: { storage } };
+      world.edit(claims, 'data-demo-1', (claim) => ({ ...claim, status }), 'status');
+    };
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    setCapacity('2Gi');
+    world.editSpec({ persistence: { ...persistence, volumeClaim: { size: '8Gi' } } });
+    await world.settle();
+    expect(world.reasonOf('ConfigurationValid')).not.to.equal('VolumeTooSmall');
+    world.offsetMs += limits.volumeGrowthMs;
+    await world.settle();
+    expect(world.condition('ConfigurationValid')?.message).to.contain(
+      'data-demo-1 still has 2Gi instead of 8Gi',
+    );
+    setCapacity('8Gi');
+    await world.settle();
+    expect(world.reasonOf('ConfigurationValid')).not.to.equal('VolumeTooSmall');
+  });
+
   it('are reported if their class does not let them grow', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

@@ -2,8 +2,8 @@
  * Manages the volumes of the nodes, except their creation by the StatefulSet: lets them grow, decides
  * whether they are deleted with the cluster, and deletes those of nodes that have left.
  */
+import type { V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { isObject } from '../canonical-json.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
@@ -26,6 +26,7 @@ export async function manageVolumes(context: Context): Promise<void> {
     } else if (hasLeft(context, claim)) await deleteClaim(context, claim);
     else if (resolved.persistence !== undefined) {
       await updateClaim(context, claim, resolved.persistence);
+      reportStalledGrowth(context, claim, resolved.persistence);
     }
   }
 }
@@ -118,12 +119,36 @@ function withOwner(
 
 /** Volumes can only grow. One that existed before its claim can be large enough already. */
 function withSize(claim: KubernetesObject, { size }: Persistence): KubernetesObject {
-  const resources = claim.spec?.['resources'];
-  const requests = isObject(resources) ? resources['requests'] : undefined;
-  const suffices = (amounts: unknown): boolean =>
-    isObject(amounts) &&
-    (parseQuantity(String(amounts['storage'])) ?? 0n) >= (parseQuantity(size) ?? 0n);
-  if (suffices(requests) || suffices(claim.status?.['capacity'])) return claim;
+  const { requested, capacity } = readSizes(claim);
+  if (isAtLeast(requested, { size }) || isAtLeast(capacity, { size })) return claim;
   const grown = { requests: { storage: size } };
   return { ...claim, spec: { ...claim.spec, resources: grown } };
 }
+
+/** The API server also accepts a larger request if the storage system then fails, or ignores it. */
+function reportStalledGrowth(
+  { tools, findings, nowMs }: Context,
+  claim: KubernetesObject,
+  { size }: Persistence,
+): void {
+  const { name, uid } = claim.metadata;
+  const { requested, capacity } = readSizes(claim);
+  const sinceMs = tools.history.unchangedSinceMs(`size/${uid}`, `${requested} ${capacity}`, nowMs);
+  if (capacity === undefined || isAtLeast(capacity, { size })) return;
+  if (!isAtLeast(requested, { size }) || nowMs - sinceMs < limits.volumeGrowthMs) return;
+  findings.volumeProblems.push(
+    `${name} still has ${capacity} instead of ${size} (kubectl describe pvc ${name})`,
+  );
+}
+
+/** Returns quantities, such as `2Gi`. A claim without a volume has no capacity. */
+function readSizes(claim: KubernetesObject): Record<'requested' | 'capacity', string | undefined> {
+  const { spec, status } = claim as unknown as V1PersistentVolumeClaim;
+  return {
+    requested: spec?.resources?.requests?.['storage'],
+    capacity: status?.capacity?.['storage'],
+  };
+}
+
+const isAtLeast = (quantity: string | undefined, { size }: Pick<Persistence, 'size'>): boolean =>
+  (parseQuantity(quantity ?? '0') ?? 0n) >= (parseQuantity(size) ?? 0n);

@@ -166,6 +166,7 @@ describe('a new cluster', () => {
       world.editSpec({ restoreFrom: undefined });
       await world.settle();
       expect(world.list(Job)).to.deep.equal([]);
+      expect(world.eventReasons()).to.include('RestoreCancelled');
       expect(openServices()).to.include('demo');
       expect(world.reasonOf('Ready')).to.equal('Ready');
     });

@@ -70,7 +70,7 @@ export async function restoreOnce(context: Context, view: View): Promise<void> {
   const job = findings.restoreJob;
   if (wasRestored(cluster) || (job !== undefined && !isRunning(job))) return;
   if (restoreFrom === undefined) {
-    if (job !== undefined) await cancelJob(context, job);
+    if (job !== undefined) await cancelRestore(context, job);
     return;
   }
   const buildWanted = async (): Promise<KubernetesObject | undefined> => {
@@ -90,6 +90,19 @@ export async function restoreOnce(context: Context, view: View): Promise<void> {
   if (wanted !== undefined && !differsFromJob(wanted, state)) return;
   const hasPod = state.pod !== undefined || Boolean(job.status?.['active']);
   await (hasPod ? deletePendingJob(tools, state) : cancelJob(context, job));
+}
+
+async function cancelRestore(context: Context, job: KubernetesObject): Promise<void> {
+  const { uid = '', deletionTimestamp } = job.metadata;
+  if (deletionTimestamp === undefined) {
+    await context.tools.events.record(context.cluster, {
+      reason: 'RestoreCancelled',
+      type: 'Warning',
+      message: 'spec.restoreFrom was removed, so the cluster can have only a part of the backup',
+      occasion: uid,
+    });
+  }
+  await cancelJob(context, job);
 }
 
 /** The Job stays until its pod is gone. Meanwhile it keeps the Services closed, and prevents another restore. */
