@@ -150,7 +150,7 @@ function followLeader(state: State, received: MessageInput): void {
   let full = false;
   switch (body.kind) {
     case 'entries':
-      full = noMemory === true && !holdsAllEntries(state, body.entries);
+      full = noMemory === true && needsMemory(state, body.entries);
       mergeEntries(state, following, full ? { ...body, entries: [] } : body);
       break;
     case 'commit':
@@ -251,10 +251,13 @@ function startFollowing(state: State, leader: Incarnation, epoch: Epoch): Follow
   return following;
 }
 
-/** Entries that this replica already holds need no more memory. */
-function holdsAllEntries({ log }: State, entries: readonly LogEntry[]): boolean {
-  const last = entries.at(-1);
-  return last === undefined || log.holds(last);
+/** Entries that this replica already holds need no more memory. Neither do the empty entries of new leaders. */
+function needsMemory({ log, options }: State, entries: readonly LogEntry[]): boolean {
+  const { content, checksum } = options.emptyBatch;
+  const last = entries.findLast(
+    (entry) => entry.checksum !== checksum || entry.content.length !== content.length,
+  );
+  return last !== undefined && !log.holds(last);
 }
 
 function mergeEntries(
