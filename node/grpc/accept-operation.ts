@@ -53,8 +53,24 @@ export function acceptOperation(
   }
   const { key } = request.value;
   if (key.length > options.keyBytesMax) return tooLarge('key', key.length, options.keyBytesMax);
-  const denied = findRightsProblem(options.user, { key, writes: request.$case !== 'get' });
-  if (denied !== undefined) return { error: denied };
+  const accepted = convertRequest(request, defaults, options);
+  const writes = 'error' in accepted || isWrite(accepted.operation);
+  const denied = findRightsProblem(options.user, { key, writes });
+  return denied === undefined ? accepted : { error: denied };
+}
+
+/** A touch without an expiry only reads the expiry. */
+export function isWrite(operation: Operation): boolean {
+  if (operation.kind === 'touch') return operation.expireAtMs !== undefined;
+  return operation.kind !== 'get';
+}
+
+function convertRequest(
+  request: RequestCase,
+  defaults: BatchDefaults,
+  options: ReadOptions,
+): Accepted {
+  const { key } = request.value;
   if (request.$case !== 'get') {
     const problem = checkRequestId(request.value.requestId);
     if (problem !== undefined) return { error: problem };

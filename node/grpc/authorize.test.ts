@@ -3,7 +3,12 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:h
 import type { Readable } from 'node:stream';
 import { credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { BackupClient } from '@r-db/proto/generated/rdb/v1/backup.ts';
-import { GetRequest, ScanRequest, SetRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
+import {
+  GetRequest,
+  ScanRequest,
+  SetRequest,
+  TouchRequest,
+} from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
 import { after, afterEach, before, beforeEach, describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
@@ -108,6 +113,19 @@ describe('users of gRPC', () => {
     expect(await run('reader:a:b', 'app:1', true)).to.equal(
       '7 PERMISSION_DENIED: user reader may only read',
     );
+  });
+
+  it('can read an expiry without the right to change it', async () => {
+    const touch = (expiry: TouchRequest['expiry']) =>
+      new Promise<string>((resolve) => {
+        const request = TouchRequest.fromPartial({ key: Buffer.from('app:1'), expiry });
+        harness.keyValue.touch(request, metadataOf('reader:a:b'), (error) =>
+          resolve(error?.message ?? 'ok'),
+        );
+      });
+    expect(await touch(undefined)).to.equal('ok');
+    expect(await touch({ $case: 'removeExpiry', value: true })).to.contain('may only read');
+    expect(await touch({ $case: 'expireAtMs', value: 1n })).to.contain('may only read');
   });
 
   it('need the level Admin to change the cluster', async () => {

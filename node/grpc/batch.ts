@@ -10,7 +10,7 @@ import type {
 } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { keyToSlot } from '@r-db/proto/slots.ts';
 import type { User } from '../access/user.ts';
-import type { Operation, OperationResult } from '../engine/typed-operations.ts';
+import type { OperationResult } from '../engine/typed-operations.ts';
 import { ParkReason } from '../engine/types.ts';
 import type { RequestId } from '../replication/core/session-table.ts';
 import { serverLimits } from '../runtime/limits.ts';
@@ -18,6 +18,7 @@ import {
   type Accepted,
   acceptOperation,
   checkRequestId,
+  isWrite,
   operationBytes,
 } from './accept-operation.ts';
 import type { GrpcContext } from './grpc-context.ts';
@@ -451,12 +452,6 @@ class BatchRun {
     this.#generations.set(shard, generation);
     return generation;
   }
-}
-
-/** A touch without an expiry only reads the expiry. */
-function isWrite(operation: Operation): boolean {
-  if (operation.kind === 'touch') return operation.expireAtMs !== undefined;
-  return operation.kind !== 'get';
 }
 
 function outcomeStillOpen(shard: number): WireResult {
