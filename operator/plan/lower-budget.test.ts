@@ -3,6 +3,7 @@ import { limits as nodeLimits } from '@r-db/node/replication/limits.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
+import type { Figures } from '../reconcile-context.ts';
 import { World } from '../testing/world.ts';
 
 const mebibyte = 1024 ** 2;
@@ -82,6 +83,28 @@ describe('a spec that leaves less memory for data', () => {
     expect(await applyChange(withLimit('64Gi'))).to.equal(true);
     expect(await applyChange(withLimit('1Gi'))).to.equal(true);
   });
+
+  const gaps: Readonly<Record<string, (whole: Figures) => Partial<Figures>>> = {
+    'shards have no leader': ({ shards = new Map() }) => ({
+      shards: new Map([...shards].slice(2)),
+      estimatedBytes: new Map([...shards].map(([shard, { bytes }]) => [shard, bytes])),
+    }),
+    'one node is silent': ({ nodes }) => ({
+      shards: undefined,
+      nodes: new Map([...nodes].slice(1)),
+    }),
+    'all nodes are silent': () => ({ shards: undefined, nodes: new Map() }),
+  };
+  for (const [name, makeGap] of Object.entries(gaps)) {
+    it(`stays refused while ${name}`, async () => {
+      await fillCluster(400);
+      const before = readTemplate();
+      world.editSpec(withLimit('768Mi'));
+      const whole = world.figures() ?? expect.fail();
+      await world.reconcile({ figures: { ...whole, ...makeGap(whole) } });
+      expect(readTemplate()).to.deep.equal(before);
+    });
+  }
 
   it('waits until a new operator has measured the data', async () => {
     await fillCluster(10);

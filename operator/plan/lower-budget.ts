@@ -9,6 +9,7 @@ import { annotations } from '../object-names.ts';
 import type { Context, Figures } from '../reconcile-context.ts';
 import { resolveDataBudget } from '../resolve-spec.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
+import { isReady } from './pod-health.ts';
 
 const mebibyte = 1024 ** 2;
 const { keptFreeMebibytes } = limits.nodeMemory;
@@ -23,8 +24,13 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   // A cache evicts what doesn't fit.
   if (!(budget > 0 && budget < before) || cluster.spec.memory.whenFull !== 'Refuse') return [];
   const change = `the spec lowers the memory for data of each node from ${before}Mi to ${budget}Mi`;
-  if (figures === undefined) return [`${change}, and the operator has not measured the data yet`];
-  if (!hasOnlyLargerNodes(figures, budget)) return [];
+  const unmeasured = `${change}, and the operator has not measured the data yet`;
+  if (figures === undefined) return [unmeasured];
+  const ready = observed.nodes.filter(({ pod }) => isReady(pod));
+  // The change can undo a rollout that is stuck, which must always be possible.
+  if (ready.length === 0 || hasSmallNode(figures, budget)) return [];
+  // An accepted spec is never checked again, so one incomplete measurement must not decide.
+  if (ready.some(({ name }) => !figures.nodes.has(name))) return [unmeasured];
   const data = (sumShardBytes(figures) * cluster.spec.replicationFactor) / mebibyte;
   const wanted = wantedNodes(cluster);
   // If the wanted nodes are too few even now, the data stays on all nodes.
@@ -36,17 +42,15 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   ];
 }
 
-/** Otherwise the change can undo a rollout that is stuck, which must always be possible. */
-function hasOnlyLargerNodes({ nodes }: Figures, budgetMebibytes: number): boolean {
+/** Whether a node has no more than this budget already. */
+function hasSmallNode({ nodes }: Figures, budgetMebibytes: number): boolean {
   const budgets = [...nodes.values()].map(({ budgetBytes = 0 }) => budgetBytes / mebibyte);
   // The figure of the operator is rounded down.
-  return (
-    budgets.length > 0 &&
-    budgets.every((budget) => budget + keptFreeMebibytes > budgetMebibytes + 1)
-  );
+  return budgets.some((budget) => budget + keptFreeMebibytes <= budgetMebibytes + 1);
 }
 
+/** Only the estimate includes the shards that have no leader at the moment. */
 function sumShardBytes({ shards, estimatedBytes }: Figures): number {
-  const sizes = shards?.values().map(({ bytes }) => bytes) ?? estimatedBytes?.values();
+  const sizes = estimatedBytes?.values() ?? shards?.values().map(({ bytes }) => bytes);
   return sizes?.reduce((sum, bytes) => sum + bytes, 0) ?? 0;
 }
