@@ -2506,6 +2506,9 @@ spec:
                         description: Longest time from the detection to a new leader.
                         type: integer
                         format: int64
+                awaitsRestore:
+                  description: True while the Services for clients lead to no pod, because a restore has not ended.
+                  type: boolean
                 externalAddress:
                   description: >-
                     Host and port for clients outside of Kubernetes. Missing if there is none yet, or if service.type is

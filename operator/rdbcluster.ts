@@ -208,6 +208,7 @@ export interface RDbClusterStatus {
   readonly memoryUsed?: string;
   readonly lastFailovers?: readonly Failover[];
   readonly externalAddress?: string;
+  readonly awaitsRestore?: boolean;
   readonly conditions?: readonly Condition[];
 }
 
@@ -434,5 +435,6 @@ export const statusFields = {
   memoryUsed: true,
   lastFailovers: true,
   externalAddress: true,
+  awaitsRestore: true,
   conditions: true,
 } as const satisfies Fields<RDbClusterStatus>;

@@ -148,6 +148,8 @@ export interface Findings {
   readonly volumeProblems: string[];
   /** The Job of `spec.restoreFrom`. */
   restoreJob?: KubernetesObject | undefined;
+  /** The name of its pod, until that has ended. */
+  restorePod?: string | undefined;
   /** Why that Job or its pod can't begin yet, or why its cancellation has not ended. */
   restoreObstacle?: string | undefined;
   /** Whether applications can't connect yet, because the restore is not complete. */

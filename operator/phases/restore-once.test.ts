@@ -283,17 +283,32 @@ describe('a new cluster', () => {
     expect(openServices()).not.to.include('demo');
   });
 
-  it('starts no backup while a cancelled restore can write, also with open Services', async () => {
+  it('opens a deleted Service again if the restore was added while the cluster served', async () => {
     world.create({});
     await world.settle();
     world.editSpec({ restoreFrom: { from: { s3 } } });
-    world.createBackup();
     await world.settle();
-    setFinalizers('test/slow');
-    world.editSpec({ restoreFrom: undefined });
+    deleteObject(Service, 'demo');
     await world.settle();
-    expect(world.list(Job).map(({ metadata }) => metadata.name)).to.deep.equal(['demo-restore']);
+    expect(openServices()).to.include('demo');
   });
+
+  for (const how of ['cancelled', 'deleted']) {
+    it(`starts no backup while a ${how} restore can write, also with open Services`, async () => {
+      world.create({});
+      await world.settle();
+      world.editSpec({ restoreFrom: { from: { s3 } } });
+      world.createBackup();
+      await world.settle();
+      setFinalizers('test/slow');
+      world.editSpec({ restoreFrom: undefined });
+      if (how === 'deleted') deleteObject(Job, 'demo-restore');
+      await world.settle();
+      expect(world.list(Job).map(({ metadata }) => metadata.name)).to.deep.equal(
+        how === 'deleted' ? [] : ['demo-restore'],
+      );
+    });
+  }
 
   it('can continue without the restore if that has failed', async () => {
     world.create({ restoreFrom: { from: { s3 } } });

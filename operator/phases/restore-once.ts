@@ -20,7 +20,10 @@ import { isClosedService } from '../specs/services.ts';
 /** Adds the state of an unfinished restore to the findings. Call this before the other phases. */
 export async function observeRestore(context: Context, view: View): Promise<void> {
   const { cluster, findings, tools } = context;
-  if (wasRestored(cluster)) return;
+  if (wasRestored(cluster)) {
+    findings.awaitsRestore = false;
+    return;
+  }
   const { namespace, name } = cluster.metadata;
   const { restoreJob } = objectNames(name);
   // A cache that lags must not close the Services again.
@@ -32,36 +35,34 @@ export async function observeRestore(context: Context, view: View): Promise<void
   const job = await source.get(resourceTypes.Job, { namespace, name: restoreJob });
   // The Job of an earlier cluster with this name has filled only that one.
   if (job !== undefined && isOwn(cluster, job)) findings.restoreJob = job;
+  findings.restorePod = await findRestorePod(cluster, view);
   // An application would miss keys, and its first write would make the Job refuse the cluster.
   // But a cluster that already serves must not lose its clients because somebody adds the field.
   findings.awaitsRestore = (isNewCluster(cluster) || isClosed) && lacksRestore(context);
-  if (isCancelled) await awaitCancellation(context, view);
+  if (!isCancelled || !findings.awaitsRestore) return;
+  const writer =
+    findings.restorePod === undefined ? `Job ${restoreJob}` : `Pod ${findings.restorePod}`;
+  findings.restoreObstacle = `The restore is cancelled, and the Services open when ${writer} has ended`;
 }
 
-/** A deleted Service has no clients to lose, so it counts as closed during each unfinished restore. */
+/** The status has the last state of a Service that somebody has deleted. */
 async function hasClosedService(
   { metadata, status }: RDbCluster,
   source: Pick<View, 'get'>,
 ): Promise<boolean> {
   const key = { namespace: metadata.namespace, name: objectNames(metadata.name).clientService };
   const service = await source.get(resourceTypes.Service, key);
-  if (service !== undefined) return isClosedService(service);
-  return (status?.conditions ?? []).some(
-    ({ type, reason }) => type === 'Restored' || reason === 'AwaitingRestore',
-  );
+  return service === undefined ? status?.awaitsRestore === true : isClosedService(service);
 }
 
-/** Until its pod has ended, a cancelled restore can replace the writes of applications. */
-async function awaitCancellation({ cluster, findings }: Context, view: View): Promise<void> {
-  const { restoreJob: name } = objectNames(cluster.metadata.name);
+/** Returns the name of a pod that can still write. It can outlive its Job. */
+async function findRestorePod(cluster: RDbCluster, view: View): Promise<string | undefined> {
+  const { restoreJob } = objectNames(cluster.metadata.name);
   const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
   const pod = pods
-    .filter((one) => controllerOf(one)?.name === name)
+    .filter((one) => controllerOf(one)?.name === restoreJob)
     .find(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
-  if (pod === undefined && !isRunning(findings.restoreJob)) return;
-  const writer = pod === undefined ? `Job ${name}` : `Pod ${pod.metadata.name}`;
-  findings.awaitsRestore = true;
-  findings.restoreObstacle = `The restore is cancelled, and the Services open when ${writer} has ended`;
+  return pod?.metadata.name;
 }
 
 export async function restoreOnce(context: Context, view: View): Promise<void> {

@@ -58,6 +58,7 @@ export function buildStatus(context: Context): RDbClusterStatus {
       lastTime: timeText(Date.parse(failover.lastTime)),
     })),
     ...(address === undefined ? {} : { externalAddress: formatAddress(address) }),
+    ...((findings.awaitsRestore ?? before.awaitsRestore) ? { awaitsRestore: true } : {}),
     conditions,
   };
 }

@@ -30,9 +30,9 @@ export function wasRestored({ status }: RDbCluster): boolean {
  * good ones, and even the one that the restore needs.
  */
 export function lacksRestore({ cluster, findings }: Context): boolean {
-  if (findings.awaitsRestore || isRunning(findings.restoreJob)) return true;
-  if (cluster.spec.restoreFrom === undefined || wasRestored(cluster)) return false;
-  return !hasEnded(findings.restoreJob, 'Complete');
+  const { restoreJob: job, restorePod } = findings;
+  if (wasRestored(cluster) || hasEnded(job, 'Complete')) return false;
+  return cluster.spec.restoreFrom !== undefined || isRunning(job) || restorePod !== undefined;
 }
 
 function hasEnded(job: KubernetesObject | undefined, how: 'Complete' | 'Failed'): boolean {
