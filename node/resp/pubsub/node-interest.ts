@@ -117,7 +117,8 @@ export class NodeInterest {
     if ((listeners?.counts[thread] ?? 0) > 0) return true;
     if (isSharded) return false;
     const { patterns, isComplete } = this.matchingPatterns(channel);
-    return !isComplete || patterns.some(({ counts }) => (counts[thread] ?? 0) > 0);
+    const possible = isComplete ? patterns : this.#patterns.values();
+    return possible.some(({ counts }) => (counts[thread] ?? 0) > 0);
   }
 
   matchingPatterns(channel: string): Matches {

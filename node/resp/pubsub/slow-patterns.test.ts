@@ -5,6 +5,7 @@ import { RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
 import { encodeCommand } from '../any/encode-command.ts';
+import { NodeInterest } from './node-interest.ts';
 
 const count = 60;
 /** Together, these patterns need the most steps that a channel of this length gets. */
@@ -62,6 +63,15 @@ describe('expensive patterns of subscribers', () => {
       expect(await countMatchesOfTurn(cause)).to.be.below(count / 4);
     });
   }
+
+  it('cost nothing in threads without patterns', () => {
+    const interest = new NodeInterest(2, () => {});
+    for (const name of patterns.flatMap((pattern) => [pattern, `${pattern}c*`])) {
+      interest.change(0, { kind: 'pattern', name, by: 1 });
+    }
+    const receives = [0, 1].map((thread) => interest.hasReceivers(thread, names[0] ?? '', false));
+    expect(receives).to.deep.equal([true, false]);
+  });
 
   it('take no events or messages of other nodes away from other subscribers', async () => {
     await using served = await serveAny(1, { settings: { notifyKeyspaceEvents: 'K$' } });
