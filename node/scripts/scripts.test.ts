@@ -186,6 +186,15 @@ describe('scripts', () => {
     expect(run(harness, ['EXISTS', '{t}delayed'])).to.equal(':0\r\n');
   });
 
+  it('can search collections as long as they have time, as Bull does for jobs with a priority', () => {
+    const script = `for job = 1, 2000 do redis.call("RPUSH", KEYS[1], job) end
+      for job = 1, 1000 do
+        redis.call("LINSERT", KEYS[1], "BEFORE", redis.call("LINDEX", KEYS[1], -job), -job)
+      end
+      return redis.call("LLEN", KEYS[1])`;
+    expect(evaluate(makeScripted(), script)).to.equal(':3000\r\n');
+  });
+
   it('are undone if they write or publish too much', () => {
     const harness = makeScripted({ valueBytesMax: 2 ** 20 });
     const long = 'local long = ("x"):rep(2^20) redis.call("SET", KEYS[1], long) ';
@@ -193,6 +202,7 @@ describe('scripts', () => {
       'for i = 1, 40000 do redis.call("INCR", "{t}b") end',
       'for i = 1, 2 do redis.call("SET", "{t}" .. i, long) end',
       'for i = 1, 40 do redis.call("PUBLISH", "news", long) end',
+      'for i = 1, 40 do redis.call("SETRANGE", KEYS[1], 0, i) end',
       'local t = {} for i = 1, 7998 do t[i] = long end redis.call("MSET", unpack(t))',
     ]) {
       expect(evaluate(harness, `${long}${rest}`), rest).to.match(/too much data in one step/);

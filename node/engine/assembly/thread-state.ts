@@ -164,6 +164,8 @@ export class Thread {
   scriptSequence: u64;
   /** `work` before the script, and its short work: the arguments of its commands, and at its end the steps of Lua. */
   scriptWork: u32;
+  /** Its work that keeps memory until the commit. A unit is about 4 KiB. */
+  scriptKeptWork: u32;
   /** The bytes that it has written. */
   scriptBytes: u64;
   /** The number of publications before the script. */

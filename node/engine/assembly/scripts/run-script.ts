@@ -141,6 +141,7 @@ export function beginScript(id: u32, slot: i32, writes: bool): i32 {
   thread.scriptShard = 0;
   thread.scriptWork = thread.work;
   thread.scriptBytes = 0;
+  thread.scriptKeptWork = 0;
   thread.ownBitmap = 0;
   thread.scriptPublications = thread.publications;
   thread.exceedsLimit = 0;
@@ -274,6 +275,7 @@ function checkKeys(thread: Thread, entry: usize): i32 {
 
 function runAndCount(thread: Thread): i32 {
   const start = thread.out;
+  const workBefore = thread.work;
   const garbage = thread.heldGarbage;
   const shard = changetype<Shard>(thread.scriptShard);
   const isWriter = thread.scriptShard != 0 && holdsMutex(thread, shard);
@@ -286,20 +288,29 @@ function runAndCount(thread: Thread): i32 {
   if (stop == STOP_OUTPUT_FULL) return CALL_OUTPUT_FULL;
   if (stop == STOP_CALL) return CALL_FORBIDDEN;
   if (stop != PROCEED && stop != REPLIED) unreachable();
-  thread.work += thread.argc + ((thread.heldGarbage - garbage) >> 12);
-  // Processor time limits the number of commands, but not the memory for their messages.
-  if (thread.command != CMD_PUBLISH && thread.command != CMD_SPUBLISH) thread.scriptWork += thread.argc;
+  countCommandWork(thread, workBefore, (thread.heldGarbage - garbage) >> 12);
   // The reply can be a redirect.
   if (thread.scriptShard != 0 && !isWriter && leadershipOf(shard) != thread.scriptLeadership) return CALL_REPEATS;
   if (thread.errors != 0 && load<u32>(start) == OOM) return CALL_NO_MEMORY;
   // A script can't be interrupted, and all its writes are in one batch.
-  if (thread.work - thread.scriptWork > COMMAND_ARGUMENTS_MAX) return CALL_TOO_LONG;
+  if (thread.scriptKeptWork > COMMAND_ARGUMENTS_MAX) return CALL_TOO_LONG;
   if (!isWriter) return stop;
   thread.scriptBytes += writtenBytes(shard, entries);
   const isLong =
     shard.logEntries - thread.scriptEntries > SCRIPT_ENTRIES_MAX ||
     thread.scriptBytes > <u64>header().valueBytesMax * 2;
   return isLong ? CALL_TOO_LONG : stop;
+}
+
+/** The processor time of a script limits all its work, but not the memory for its messages and for replaced records. */
+function countCommandWork(thread: Thread, workBefore: u32, garbageWork: u32): void {
+  thread.work += thread.argc + garbageWork;
+  if (thread.command == CMD_PUBLISH || thread.command == CMD_SPUBLISH) {
+    thread.scriptKeptWork += thread.work - workBefore;
+  } else {
+    thread.scriptKeptWork += garbageWork;
+    thread.scriptWork += thread.argc;
+  }
 }
 
 /** Whether the script belongs to a transaction, whose replies are collected. */
