@@ -24,7 +24,13 @@ export const scriptLimits = {
   knownSourceBytesMax: 2 ** 20,
   /** Compiled scripts of a thread. Programs that write arguments into their scripts fill this. */
   cachedScriptsMax: 500,
-  cachedSourceBytesMax: 2 ** 20,
+  /**
+   * Their length in Lua or in JavaScript, whichever is longer. V8 needs up to 28 times as much memory for crafted ones.
+   * Less: applications compile their scripts again and again. Those of BullMQ have 400 KB.
+   */
+  cachedBytesMax: 2 ** 20,
+  /** Each character of the JavaScript of `loadstring` counts so many bytes towards `bytesMax`. */
+  loadedCodeFactor: 4,
   /** Sources that the port `any` has sent to other nodes. Job queues have the most, with about 200 KiB. */
   forwardedSourceBytesMax: 2 ** 19,
   /** The reply to a command that doesn't fit into the output window. */

@@ -23,6 +23,18 @@ function loadAndDrop(cache: ScriptCache, source: string): string {
   return sha;
 }
 
+describe('the compiled scripts of a thread', () => {
+  it('are bounded by the length of their JavaScript', () => {
+    const { home } = makeThreads();
+    const loadDense = (number: number) =>
+      home.load(`local a=${number} ${'a=a*a*a*a '.repeat(3000)}`);
+    const first = loadDense(0);
+    expect(loadDense(0)).to.equal(first);
+    for (let number = 1; number < 8; number++) loadDense(number);
+    expect(home.find(first.sha)).to.include({ sha: first.sha }).but.not.equal(first);
+  });
+});
+
 describe('the scripts of several threads', () => {
   it('are wanted at each thread if a client of one runs them by their SHA-1', () => {
     const { home, other } = makeThreads();

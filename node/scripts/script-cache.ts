@@ -16,6 +16,8 @@ export class Script {
   readonly sha: string;
   readonly run: LuaChunk;
   readonly isReadOnly: boolean;
+  /** Its part of `cachedBytesMax`. Dense code becomes more than ten times as long in JavaScript. */
+  readonly bytes: number;
   /** Whether a run has written. Then the next one begins as a writer. */
   writes = false;
 
@@ -24,6 +26,7 @@ export class Script {
     this.source = source;
     this.sha = sha1(source);
     this.run = run;
+    this.bytes = Math.max(source.length, String(run).length);
   }
 }
 
@@ -114,17 +117,17 @@ export class ScriptCache {
   }
 
   #compile(source: string): Script {
-    const { cachedScriptsMax, cachedSourceBytesMax } = scriptLimits;
+    const { cachedScriptsMax, cachedBytesMax } = scriptLimits;
     // A source that is too long counts no work.
     requireShortSource(source);
     const script = new Script(source, this.#compileAndCount(source));
-    this.#bytes += source.length;
-    for (const [oldest, { sha }] of this.#bySource) {
-      const isFull = this.#bySource.size >= cachedScriptsMax || this.#bytes > cachedSourceBytesMax;
+    this.#bytes += script.bytes;
+    for (const [oldest, { sha, bytes }] of this.#bySource) {
+      const isFull = this.#bySource.size >= cachedScriptsMax || this.#bytes > cachedBytesMax;
       if (!isFull) break;
       this.#bySource.delete(oldest);
       this.#bySha.delete(sha);
-      this.#bytes -= oldest.length;
+      this.#bytes -= bytes;
     }
     this.#bySource.set(source, script);
     this.#bySha.set(script.sha, script);

@@ -43,7 +43,7 @@ import { reservedConnections } from '../runtime/serving-memory.ts';
 import { SpareMemory } from '../runtime/spare-memory.ts';
 import { makeStatistics, ProcessStatistics } from '../runtime/statistics.ts';
 import type { NodeIdentity } from '../runtime/topology.ts';
-import { forbidOptimizingScripts } from '../scripts/lua/unoptimized-code.ts';
+import { boundCompilerMemory } from '../scripts/lua/compiler-flags.ts';
 import { makeScriptMemory } from '../scripts/shared-scripts.ts';
 import type { Certificates } from '../sockets/tls-acceptor.ts';
 import { AdvertisedName } from './advertised-name.ts';
@@ -113,7 +113,7 @@ export class NodeProcess {
     node.#metrics.http.on('connection', makeGarbageCheck(new SpareMemory(memory, node.#clock)));
     await node.#threads.listening;
     // Not earlier, because a thread can't use the code cache of Node.js after a flag has changed.
-    forbidOptimizingScripts();
+    boundCompilerMemory();
     node.#listening = true;
     return node;
   }

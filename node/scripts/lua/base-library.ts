@@ -203,6 +203,7 @@ function loaders(globals: LuaTable): Record<string, LuaFunction> {
     spendSteps(2000 + 8 * source.length);
     try {
       const chunk: LuaChunk = compileLua(source, globals);
+      spendBytes(String(chunk).length * scriptLimits.loadedCodeFactor);
       // A chunk can call itself, so it counts its steps and its depth like any function.
       return (...values) => {
         spendSteps(source.length >> 5);

@@ -1,7 +1,8 @@
 /** Compiles the statements of a Lua script to JavaScript. */
+
+import { compiledName } from './compiler-flags.ts';
 import { type Expression, ExpressionCompiler } from './lua-expressions.ts';
 import { FunctionScope } from './lua-scopes.ts';
-import { compiledName } from './unoptimized-code.ts';
 
 const step = 'if(--luaState.steps<0)checkBounds();';
 /** This much JavaScript takes about as long as a step, unless it calls functions that count their own steps. */
