@@ -341,6 +341,8 @@ export interface State {
   readonly waitingAcknowledgements: (Effect | undefined)[];
   /** The disk of this node stores nothing now (failing-disk.ts). */
   isDiskFailing: boolean;
+  /** When a leader with such a disk can give its leadership away. */
+  abdicationDueMs: number;
   /**
    * The names of the complete copy on the volume, until this incarnation leads with it or replaces
    * it.

@@ -6,9 +6,19 @@
  * the disk works, it opens new connections, catches up and joins again.
  */
 
-import { emit, type Intent, type State } from './core-state.ts';
+import { emit, type Intent, promiseMs, type State } from './core-state.ts';
 import { successors } from './hand-over.ts';
 import { nextEpoch } from './identity.ts';
+import { limits } from './limits.ts';
+
+/**
+ * Volumes with the same data fill up together. A successor with a full disk could not commit the batch in flight,
+ * and would serve no reads. So a leader waits a moment, in which such members send Leave.
+ */
+export function handleDiskChange(state: State, isFailing: boolean): void {
+  state.isDiskFailing = isFailing;
+  if (isFailing) state.abdicationDueMs = state.nowMs + promiseMs(state) * limits.abdicationPromises;
+}
 
 /**
  * Gives the leadership to another member. Unlike in a hand-over, the batch in flight can't be committed first.
@@ -19,6 +29,7 @@ export function proposeAbdication(state: State): Intent | undefined {
   const { tracker, leadership } = state;
   const lease = tracker.current;
   if (!state.isDiskFailing || lease === undefined) return undefined;
+  if (state.nowMs < state.abdicationDueMs) return undefined;
   if (leadership === undefined || leadership.split !== undefined) return undefined;
   const [to] = successors(state);
   if (to === undefined) return undefined;

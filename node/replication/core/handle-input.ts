@@ -6,7 +6,7 @@
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { assert } from './assert.ts';
 import { emitEvent, type State } from './core-state.ts';
-import { handleStored } from './failing-disk.ts';
+import { handleDiskChange, handleStored } from './failing-disk.ts';
 import {
   handleCutInstalled,
   handleMessage,
@@ -162,7 +162,7 @@ function handleRareInput(state: State, input: RareInput): void {
       receiveSlots(state, input);
       break;
     case 'disk':
-      state.isDiskFailing = input.isFailing;
+      handleDiskChange(state, input.isFailing);
       break;
     case 'copy-found':
       state.storedCopy = input.names;

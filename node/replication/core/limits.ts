@@ -65,6 +65,11 @@ export const limits = {
    */
   isolationPromises: 4,
   /**
+   * The part of a promise for which a leader stays after its disk has failed. Shorter: it chooses a member
+   * whose disk has failed at the same write. Longer: writes wait longer for a good disk.
+   */
+  abdicationPromises: 0.5,
+  /**
    * The part of a promise between the campaigns of two members with adjacent ranks. Longer: shards
    * wait if the first member can't reach the API server. Shorter: the second member asks the API
    * server, and campaigns if that is busy, before it learns that the first has won.

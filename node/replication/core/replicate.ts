@@ -143,7 +143,7 @@ function updateProgress(state: State, progress: Progress, body: Acknowledgement)
 export function commitPending(state: State): void {
   const { leadership, log } = state;
   if (leadership === undefined || !log.hasPending) return;
-  if (state.unstored > 0 && !isBroken(state, 'commit-unstored')) return;
+  if (state.unstored > 0 && !mayCommitUnstored(state, leadership)) return;
   const { sequence } = log.last;
   const own = sequence > leadership.inheritedTo;
   if (!isHeldByAll(state, leadership, sequence)) return;
@@ -158,6 +158,16 @@ export function commitPending(state: State): void {
   if (own && !isSplit(entries)) emit(state, { kind: 'commit', sequence });
   else emitApplied(state, entries);
   leadership.commitMessageDueMs ??= commitMessageDueMs(state.nowMs);
+}
+
+/**
+ * The last member serves reads although its disk can't store its empty entry. That entry only replaces
+ * the entries of other members, and their copies can no longer continue (rule: commit-unstored).
+ */
+function mayCommitUnstored(state: State, leadership: Leadership): boolean {
+  if (isBroken(state, 'commit-unstored')) return true;
+  const lacksOnlyEmptyEntry = leadership.isStored && hasInherited(state, leadership);
+  return state.isDiskFailing && lacksOnlyEmptyEntry && inSyncSets(state).maximal.size === 1;
 }
 
 /** A split is alone in its batch, and the engine has gathered nothing for it. */

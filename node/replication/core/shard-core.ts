@@ -184,6 +184,7 @@ export class ShardCore {
       unstored: 0,
       waitingAcknowledgements: [],
       isDiskFailing: false,
+      abdicationDueMs: 0,
       storedCopy: [],
       hasLoadFailed: false,
       leftEpoch: undefined,

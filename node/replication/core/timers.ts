@@ -27,6 +27,7 @@ function leaderDues(state: State): number[] {
     const preferredMs = preferredDueMs(state, leadership);
     if (preferredMs !== undefined) dues.push(preferredMs);
   }
+  if (state.isDiskFailing) dues.push(state.abdicationDueMs);
   if (previousPromise !== undefined) dues.push(previousPromise.untilMs);
   if (leadership.tooFewReplicasSinceMs !== undefined) {
     dues.push(refusalDueMs(state, leadership.tooFewReplicasSinceMs));
