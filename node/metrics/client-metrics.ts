@@ -106,6 +106,17 @@ export const clientMetrics: readonly MetricDefinition[] = [
     name: 'rdb_spooled_bytes',
     help: 'Memory for the commands of long pipelines whose clients do not read yet. It is a part of the kind used of rdb_memory_bytes.',
   }),
+  threadGauge('subscriptionBytes', {
+    name: 'rdb_subscription_bytes',
+    help: 'Memory for the subscriptions of clients, without the names of keys that they cache.',
+  }),
+  {
+    name: 'rdb_subscription_max_bytes',
+    type: 'gauge',
+    labels: [],
+    help: 'Limit of rdb_subscription_bytes. Further subscriptions get -OOM, also if one thread uses 128 MiB. RDB_SUBSCRIPTION_MEBIBYTES raises it.',
+    read: ({ subscriptionBytesMax }) => one(subscriptionBytesMax),
+  },
   threadCounter('droppedMessages', {
     name: 'rdb_dropped_messages_total',
     help: 'Messages of publish/subscribe that were dropped, because a node or its subscribers took them too slowly, or because some patterns took too long.',

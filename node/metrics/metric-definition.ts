@@ -15,6 +15,8 @@ export interface MetricSources {
   readonly perShard: boolean;
   /** RESP connections that the node accepts. */
   readonly connectionsMax: number;
+  /** Memory that the subscriptions of all threads can use. */
+  readonly subscriptionBytesMax: number;
   readonly startedMs: number;
   /** Milliseconds since 1970. Undefined: clients use no TLS. */
   readonly certificateExpiresMs: number | undefined;

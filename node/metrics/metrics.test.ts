@@ -22,6 +22,7 @@ function sources(served: Served, change: Partial<MetricSources> = {}): MetricSou
     engine: served.engine,
     perShard: true,
     connectionsMax: 100,
+    subscriptionBytesMax: 4096,
     startedMs: 5000,
     certificateExpiresMs: 1_000_000,
     mainLoop: { mean: 0.001, p99: 0.002, max: 0.003 },
@@ -70,6 +71,7 @@ describe('metrics', () => {
       'rdb_command_duration_seconds_bucket{le="+Inf"} 3',
       'rdb_connections{protocol="resp"} 1',
       'rdb_connections_max 100',
+      'rdb_subscription_max_bytes 4096',
       'rdb_keys{shard="3"} 1',
       'rdb_shard_leader{shard="3"} 1',
       'rdb_shard_epoch{shard="3"} 1',
@@ -119,6 +121,15 @@ describe('metrics', () => {
     await producer.expect(['RPUSH', 'jobs', 'a'], ':1\r\n');
     expect(await worker.line()).to.equal('*2');
     expect(await readPage()).to.contain('rdb_blocked_connections 0\n');
+  });
+
+  it('show the memory of a subscription until it ends', async () => {
+    await using served = await serveResp();
+    await using client = await RawClient.connect(served.port);
+    await client.expect(['SUBSCRIBE', 'news'], '*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n');
+    expect(await readGauge(served, 'rdb_subscription_bytes')).to.equal(504);
+    await client.expect(['UNSUBSCRIBE'], '*3\r\n$11\r\nunsubscribe\r\n$4\r\nnews\r\n:0\r\n');
+    expect(await readGauge(served, 'rdb_subscription_bytes')).to.equal(0);
   });
 
   it('show the spool of a client that does not read, until it leaves', async () => {

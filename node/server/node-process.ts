@@ -409,6 +409,7 @@ export class NodeProcess {
       engine: this.#engine,
       perShard: this.#settings.perShardMetrics,
       connectionsMax: this.#threadSettings().connectionsMax,
+      subscriptionBytesMax: this.#options.configuration.budget.bounds.serving.subscriptionBytes,
       startedMs: this.#startedMs,
       mainLoop: this.#mainLoop,
       monotonicMs: this.#clock.monotonicMs(),
