@@ -4,6 +4,7 @@ export interface StatisticsFunctions {
   shardStatistics(shard: number): {
     /** Number of keys, including uncommitted changes. */
     readonly keys: number;
+    /** Memory of the records, without the index. */
     readonly bytes: number;
     /** Number of keys with an expiry, including uncommitted ones. */
     readonly expiring: number;

@@ -10,6 +10,7 @@ import type {
   TransferLeadershipResponse,
 } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { findShard } from '@r-db/proto/slot-ranges.ts';
+import { measureShard } from '../runtime/shard-memory.ts';
 import type { Topology, TopologyShard } from '../runtime/topology.ts';
 import { listenForAbort } from './abort-listeners.ts';
 import { requireAdmin, requireUser } from './authorize.ts';
@@ -190,7 +191,8 @@ function shardStatistics(context: GrpcContext, shard: number): ShardStats | unde
     known?.followers.includes(identity.node) || known?.assigned.includes(identity.node);
   const held = leader ? serving : isHeld ? known : undefined;
   if (held === undefined) return undefined;
-  const { keys, bytes, sequence } = engine.shardStatistics(shard);
+  const { keys, bytes } = measureShard(engine, shard);
+  const { sequence } = engine.shardStatistics(shard);
   return {
     shard,
     leader,

@@ -1,6 +1,7 @@
 /** Metrics of the data that a node holds, and of its memory. */
 import { writableBytes } from '../replication/replication-memory.ts';
 import { memoryFigures } from '../runtime/memory-figures.ts';
+import { measureShard } from '../runtime/shard-memory.ts';
 import type { MetricDefinition, MetricSources, Sample } from './metric-definition.ts';
 import { ownShards } from './own-shards.ts';
 import { one } from './samples.ts';
@@ -86,7 +87,7 @@ function readLedShards(sources: MetricSources, figure: 'keys' | 'bytes'): readon
     .filter(({ serving }) => serving.role === 'leader')
     .map(({ shard }) => ({
       labels: { shard },
-      value: sources.engine.shardStatistics(shard)[figure],
+      value: measureShard(sources.engine, shard)[figure],
     }));
 }
 

@@ -40,6 +40,7 @@ import { type LoopDelay, watchLoopDelay } from '../runtime/loop-delay.ts';
 import { observeProcessMemory } from '../runtime/process-memory.ts';
 import { schedulerOn } from '../runtime/scheduler.ts';
 import { reservedConnections } from '../runtime/serving-memory.ts';
+import { measureShard } from '../runtime/shard-memory.ts';
 import { SpareMemory } from '../runtime/spare-memory.ts';
 import { makeStatistics, ProcessStatistics } from '../runtime/statistics.ts';
 import type { NodeIdentity } from '../runtime/topology.ts';
@@ -374,7 +375,7 @@ export class NodeProcess {
     const memoryUsed = engine.memoryStatistics().used / budgetBytes;
     const { cpuCores, operationsPerSecond } = this.#load.current();
     const led = ledShards(engine).map((shard) => {
-      const { keys, bytes } = engine.shardStatistics(shard);
+      const { keys, bytes } = measureShard(engine, shard);
       return { shard, keys, bytes, operationsPerSecond: round(operationsPerSecond(shard)) };
     });
     const { nodeLeaseAgeMs = 0 } = this.#agent.statistics();
