@@ -6,7 +6,7 @@
  * the disk works, it opens new connections, catches up and joins again.
  */
 
-import { emit, type Intent, promiseMs, type State } from './core-state.ts';
+import { emit, type Intent, type State } from './core-state.ts';
 import { successors } from './hand-over.ts';
 import { nextEpoch } from './identity.ts';
 import { limits } from './limits.ts';
@@ -17,7 +17,7 @@ import { limits } from './limits.ts';
  */
 export function handleDiskChange(state: State, isFailing: boolean): void {
   state.isDiskFailing = isFailing;
-  if (isFailing) state.abdicationDueMs = state.nowMs + promiseMs(state) * limits.abdicationPromises;
+  if (isFailing) state.abdicationDueMs = state.nowMs + limits.abdicationMs;
 }
 
 /**

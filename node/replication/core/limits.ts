@@ -65,10 +65,10 @@ export const limits = {
    */
   isolationPromises: 4,
   /**
-   * The part of a promise for which a leader stays after its disk has failed. Shorter: it chooses a member
-   * whose disk has failed at the same write. Longer: writes wait longer for a good disk.
+   * How long a leader stays after its disk has failed. Shorter: it chooses a member whose disk hangs since the
+   * same write, because nodes check their disks only every 500 ms. Longer: writes wait longer for a good disk.
    */
-  abdicationPromises: 0.5,
+  abdicationMs: 750,
   /**
    * The part of a promise between the campaigns of two members with adjacent ranks. Longer: shards
    * wait if the first member can't reach the API server. Shorter: the second member asks the API
