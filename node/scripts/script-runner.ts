@@ -213,6 +213,7 @@ export class ScriptRunner implements ScriptHost {
       luaState.isRunning = false;
       luaState.keys = undefined;
       luaState.argv = undefined;
+      luaState.chunks = undefined;
     }
     if (!this.#calls.end(workOfRun())) return ScriptResult.Repeats;
     return this.#reply(reply);

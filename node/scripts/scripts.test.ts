@@ -195,6 +195,13 @@ describe('scripts', () => {
     expect(evaluate(makeScripted(), script)).to.equal(':3000\r\n');
   });
 
+  it('count the code of each loaded source once', () => {
+    const harness = makeScripted();
+    const loop = (source: string) => `for i = 1, 20000 do loadstring(${source}) end return 1`;
+    expect(evaluate(harness, loop('"return 1"'))).to.equal(':1\r\n');
+    expect(evaluate(harness, loop('("a=a*a "):rep(10) .. "return " .. i'))).to.match(/2 MiB/);
+  });
+
   it('are undone if they write or publish too much', () => {
     const harness = makeScripted({ valueBytesMax: 2 ** 20 });
     const long = 'local long = ("x"):rep(2^20) redis.call("SET", KEYS[1], long) ';

@@ -197,13 +197,21 @@ const several = libraryFunctions({
   gcinfo: () => [0, 0],
 });
 
+/** The running script keeps the chunk, because a loop can load the same source thousands of times. */
+function compileChunk(source: string, globals: LuaTable): LuaChunk {
+  const chunk = compileLua(source, globals);
+  spendBytes(String(chunk).length * scriptLimits.loadedCodeFactor);
+  luaState.chunks ??= new Map();
+  luaState.chunks.set(source, chunk);
+  return chunk;
+}
+
 /** The functions that compile a string, for the given globals. */
 function loaders(globals: LuaTable): Record<string, LuaFunction> {
   const load = (source: string): LuaResult => {
     spendSteps(2000 + 8 * source.length);
     try {
-      const chunk: LuaChunk = compileLua(source, globals);
-      spendBytes(String(chunk).length * scriptLimits.loadedCodeFactor);
+      const chunk = luaState.chunks?.get(source) ?? compileChunk(source, globals);
       // A chunk can call itself, so it counts its steps and its depth like any function.
       return (...values) => {
         spendSteps(source.length >> 5);

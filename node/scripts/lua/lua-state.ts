@@ -2,7 +2,7 @@
  * The state of the script that this thread runs. A thread runs one script at a time, and always to its
  * end.
  */
-import { LuaError, type LuaValue, toNumber } from './lua-values.ts';
+import { LuaError, type LuaFunction, type LuaValue, toNumber } from './lua-values.ts';
 
 /** Steps between two looks at the clock. They take about 25 µs. */
 export const stepsBetweenChecks = 2048;
@@ -15,6 +15,8 @@ export const luaState = {
   /** The globals KEYS and ARGV. */
   keys: undefined as LuaValue,
   argv: undefined as LuaValue,
+  /** The chunks of `loadstring` and `load`, by their sources. They count towards `bytes`. */
+  chunks: undefined as Map<string, LuaFunction> | undefined,
   /** The line that is being executed. */
   line: 0,
   /** Steps until the next look at the clock. Compiled code subtracts them. */
