@@ -213,6 +213,18 @@ describe('a new cluster', () => {
     });
   }
 
+  it('does not wait for the restore of a deleted cluster', async () => {
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    setFinalizers('test/slow');
+    deleteObject(resourceTypes.RDbCluster, 'demo');
+    world.offsetMs += 60_000;
+    world.api.objects.nowMs = () => world.nowMs();
+    world.create({});
+    await world.settle();
+    expect(openServices()).to.include('demo');
+  });
+
   it('begins no second restore before a cancelled one has ended', async () => {
     const restoreFrom = { from: { s3 } };
     world.create({ restoreFrom });

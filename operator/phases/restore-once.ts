@@ -59,7 +59,10 @@ async function hasClosedService(
 async function findRestorePod(cluster: RDbCluster, view: View): Promise<string | undefined> {
   const { restoreJob } = objectNames(cluster.metadata.name);
   const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
+  // The pod of an earlier cluster with this name can stay for ever, if its host is lost.
+  const { creationTimestamp: begin = '' } = cluster.metadata;
   const pod = pods
+    .filter(({ metadata }) => (metadata.creationTimestamp ?? begin) >= begin)
     .filter((one) => controllerOf(one)?.name === restoreJob)
     .find(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
   return pod?.metadata.name;
