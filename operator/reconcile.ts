@@ -24,6 +24,7 @@ import { carryOutRequests } from './phases/carry-out-requests.ts';
 import { checkCertificates } from './phases/check-certificates.ts';
 import { checkLeases } from './phases/check-leases.ts';
 import { templateOf } from './phases/choose-pod-template.ts';
+import { ensurePeerSecret } from './phases/ensure-peer-secret.ts';
 import { endedPodsOf, hibernate } from './phases/hibernate.ts';
 import { moveEmptyPod } from './phases/move-empty-pod.ts';
 import { provisionObjects } from './phases/provision-objects.ts';
@@ -57,6 +58,7 @@ import {
 } from './reconcile-context.ts';
 import { resolveSpec } from './resolve-spec.ts';
 import { keepAuthentication } from './specs/passwords.ts';
+import { usesVolume } from './specs/volumes.ts';
 
 export interface Outcome {
   /**
@@ -161,7 +163,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
   const { findings, cluster, resolved } = context;
   try {
     await observeRestore(context, view);
-    if (resolved.problems.length > 0) return;
+    if (resolved.problems.length > 0) return await recoverDespiteSpec(context);
     if (cluster.spec.paused) return await planWithoutChanges(context);
     if (await hibernate(context, view)) return;
     await provisionObjects(context, view);
@@ -188,6 +190,19 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await reportStatus(context);
     throw error;
   }
+}
+
+/** A mistake in the spec must not turn a restart of all pods into an outage. */
+async function recoverDespiteSpec(context: Context): Promise<void> {
+  const { cluster, observed, findings } = context;
+  const { paused, hibernate: stops } = cluster.spec;
+  if (paused || stops || !observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) return;
+  // Nodes only answer an operator that has their key.
+  if ((await ensurePeerSecret(context)) === undefined) return;
+  await checkLeases(context);
+  if (findings.outdatedShards.size > 0) return;
+  // The mistake must not give up the writes of a missing volume.
+  await recoverShards({ ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } });
 }
 
 /** For a paused cluster: finds out what the operator would do, and changes nothing. */

@@ -50,6 +50,17 @@ describe('shards with stored copies', () => {
     await world.settle();
   };
 
+  for (const paused of [false, true]) {
+    it(`${paused ? 'wait in a pause' : 'continue'} although the spec is invalid`, async () => {
+      await start(3);
+      world.editSpec({ paused, resources: { limits: { memory: '1Mi' } } });
+      await failPower(nodes);
+      expect(world.reasonOf('ConfigurationValid')).to.equal('Invalid');
+      expect(world.kubernetes.copies.losses).to.deep.equal([]);
+      expect(generations()).to.deep.equal(Array(6).fill(paused ? 1 : 2));
+    });
+  }
+
   for (const order of [nodes, nodes.toReversed()]) {
     it(`continue after a power failure if ${order.join(', ')} return in this order`, async () => {
       await start(3);
