@@ -106,6 +106,27 @@ describe('a spec that leaves less memory for data', () => {
     });
   }
 
+  it('stays refused while all pods and the operator restart', async () => {
+    await fillCluster(450);
+    for (const { metadata } of world.list(resourceTypes.Pod)) {
+      world.edit(resourceTypes.Pod, metadata.name, (pod) => ({ ...pod, status: {} }), 'status');
+    }
+    const before = readTemplate();
+    await applyChange(withLimit('768Mi'));
+    await world.reconcile({ figures: undefined });
+    await world.reconcile({ figures: { collectedMs: 0, shards: undefined, nodes: new Map() } });
+    expect(readTemplate()).to.deep.equal(before);
+  });
+
+  it('can undo a higher limit although no node answers', async () => {
+    await fillCluster(1);
+    const before = readTemplate();
+    await applyChange(withLimit('64Gi'));
+    world.editSpec(withLimit('1Gi'));
+    await world.reconcile({ figures: { collectedMs: 0, shards: undefined, nodes: new Map() } });
+    expect(readTemplate()).to.deep.equal(before);
+  });
+
   it('waits until a new operator has measured the data', async () => {
     await fillCluster(10);
     world.editSpec(withLimit('768Mi'));

@@ -24,13 +24,19 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   // A cache evicts what doesn't fit.
   if (!(budget > 0 && budget < before) || cluster.spec.memory.whenFull !== 'Refuse') return [];
   const change = `the spec lowers the memory for data of each node from ${before}Mi to ${budget}Mi`;
+  const refusal = `${change}, and the data needs`;
+  // Otherwise a restart of all pods would apply the spec, and no node could load its volume.
+  const earlier = listReportedProblems(cluster).find((problem) => problem.startsWith(refusal));
+  if (earlier !== undefined && figures?.shards?.size !== observed.shardCount) return [earlier];
   const unmeasured = `${change}, and the operator has not measured the data yet`;
   if (figures === undefined) return [unmeasured];
-  const ready = observed.nodes.filter(({ pod }) => isReady(pod));
   // The change can undo a rollout that is stuck, which must always be possible.
-  if (ready.length === 0 || hasSmallNode(figures, budget)) return [];
+  const mayUndo =
+    figures.nodes.size === 0 ? !hasReadyCurrentPod(observed) : hasSmallNode(figures, budget);
+  if (mayUndo) return [];
   // An accepted spec is never checked again, so one incomplete measurement must not decide.
-  if (ready.some(({ name }) => !figures.nodes.has(name))) return [unmeasured];
+  const silent = observed.nodes.find(({ name, pod }) => isReady(pod) && !figures.nodes.has(name));
+  if (silent !== undefined) return [`${unmeasured}: ${silent.name} has not answered`];
   const data = (sumShardBytes(figures) * cluster.spec.replicationFactor) / mebibyte;
   const wanted = wantedNodes(cluster);
   // If the wanted nodes are too few even now, the data stays on all nodes.
@@ -38,8 +44,21 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   const needed = Math.ceil((share * 100) / limits.memoryFullPercent) + keptFreeMebibytes;
   if (needed <= budget) return [];
   return [
-    `${change}, and the data needs ${needed}Mi: raise resources.limits.memory or nodes, delete keys, or undo the change`,
+    `${refusal} ${needed}Mi: raise resources.limits.memory or nodes, delete keys, or undo the change`,
   ];
+}
+
+function listReportedProblems({ status }: Input['cluster']): readonly string[] {
+  const condition = status?.conditions?.find(({ type }) => type === 'ConfigurationValid');
+  return condition?.message.split('; ') ?? [];
+}
+
+/** Whether a pod with the template of the StatefulSet is ready. */
+function hasReadyCurrentPod({ statefulSet, nodes }: Input['observed']): boolean {
+  const hash = statefulSet && annotationOf(statefulSet, annotations.templateHash);
+  return nodes.some(
+    ({ pod }) => pod && isReady(pod) && annotationOf(pod, annotations.templateHash) === hash,
+  );
 }
 
 /** Whether a node has no more than this budget already. */
