@@ -120,6 +120,11 @@ export class ScriptCalls {
     return text;
   }
 
+  /** Whether the script belongs to a transaction. */
+  get isQueued(): boolean {
+    return this.#exports.scriptIsQueued(this.#thread) !== 0;
+  }
+
   /** The database of the script's keys. */
   get database(): number {
     return this.#exports.currentDatabase(this.#thread);
@@ -245,7 +250,7 @@ export class ScriptCalls {
       this.writeText(text, this.replyAddress);
       return text.length;
     }
-    if (this.#exports.scriptIsQueued(this.#thread) !== 0) {
+    if (this.isQueued) {
       // EXEC runs all its commands again, with more room.
       this.undo();
       return ScriptResult.OutputFull;

@@ -1,12 +1,17 @@
 /** All bounds of scripts, with their reasons. */
 export const scriptLimits = {
   /**
-   * Processor time of a script. Its thread does nothing else meanwhile. Less: job queues stop for good, because they
-   * repeat a script that was undone. BullMQ starts 1,000 delayed jobs in one script, in about 20 ms, or twice as long
-   * before it is compiled. Scripts that only read need it, too: Redisson reads all entries of a cache in one.
-   * More: heartbeats are late. They are 200 ms apart.
+   * Processor time of a script. Its thread does nothing else meanwhile. Less: Redisson can't read all entries of a cache.
+   * More: heartbeats are late if the promise is short.
    */
   cpuMicrosecondsMax: 50_000,
+  /**
+   * The same for a script that writes, outside of a transaction. Less: job queues stop for good, because they repeat a
+   * script that was undone. They move 1,000 jobs at once, in 30 to 90 ms. More: other clients wait longer than for any transaction.
+   */
+  writingMicrosecondsMax: 150_000,
+  /** That time never exceeds this part of a promise, which is the interval of heartbeats. */
+  writingPromisesMax: 0.2,
   /** Strings and tables that one script makes, and its arguments. They are a part of the memory of a data thread. */
   bytesMax: 2 * 2 ** 20,
   /** Nested calls of `pcall` and `xpcall`, as in Lua. They can recurse without a Lua function. */

@@ -12,8 +12,20 @@ export function makeScriptBounds(factor: number) {
   return {
     ...{ factor, cpuMicrosecondsMax, bytesMax },
     replyBytesMax: Math.max(scriptLimits.replyBytesMax, bytesMax),
-    tooSlow: `ERR the script took more than ${cpuMicrosecondsMax / 1000} ms of processor time and was undone: ${advice}`,
     tooLarge: `ERR the script made more than ${mebibytes} MiB of strings and tables and was undone: ${advice}`,
     longArguments: `ERR the arguments of a script may have at most ${mebibytes} MiB`,
   } as const;
 }
+
+/** Returns the processor time of a script that writes, outside of a transaction. */
+export function findWritingMicroseconds(
+  { cpuMicrosecondsMax }: ScriptBounds,
+  promiseMs: number,
+): number {
+  const { writingMicrosecondsMax, writingPromisesMax } = scriptLimits;
+  const harmless = Math.floor(promiseMs * writingPromisesMax) * 1000;
+  return Math.max(cpuMicrosecondsMax, Math.min(writingMicrosecondsMax, harmless));
+}
+
+export const tooSlowError = (microseconds: number): string =>
+  `ERR the script took more than ${microseconds / 1000} ms of processor time and was undone: ${advice}`;

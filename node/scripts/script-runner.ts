@@ -17,7 +17,12 @@ import { type LuaValue, one, SourceLimitError, typeName } from './lua/lua-values
 import { resetRandomSeed } from './lua/math-library.ts';
 import { threadMicroseconds } from './processor-time.ts';
 import { makeRedisLibrary, ScriptEnd, scriptProtocol } from './redis-library.ts';
-import { makeScriptBounds, type ScriptBounds } from './script-bounds.ts';
+import {
+  findWritingMicroseconds,
+  makeScriptBounds,
+  type ScriptBounds,
+  tooSlowError,
+} from './script-bounds.ts';
 import { type Script, ScriptCache } from './script-cache.ts';
 import { encodeError, encodeResult } from './script-replies.ts';
 import { SharedScripts } from './shared-scripts.ts';
@@ -35,6 +40,8 @@ export interface ScriptRunnerOptions {
   readonly monotonicMs?: () => number;
   /** Multiplies the time and the memory of a script, and the time of a transaction. Default: 1. */
   readonly limitFactor?: number;
+  /** The current length of a promise. Without it, scripts that write get no more time than others. */
+  readonly promiseMs?: () => number;
   readonly log?: (isWarning: boolean, message: string) => void;
   /** Counts a script that was undone and failed, because it needed too much time or memory. */
   readonly count?: (name: 'slowScripts' | 'largeScripts') => void;
@@ -60,6 +67,8 @@ export class ScriptRunner implements ScriptHost {
   readonly #bounds: ScriptBounds;
   #isReadOnly = false;
   #nowMicroseconds = 0;
+  /** Whether the script runs as the writer of its shard. */
+  #writes = false;
   /** Processor time at which the script must end; 0: it has just begun. */
   #endsAt = 0;
   /** The script can't have used up its processor time before this time. */
@@ -166,6 +175,7 @@ export class ScriptRunner implements ScriptHost {
         this.#calls.undo();
         return this.#reply(encodeError(notHere));
       }
+      this.#writes = writes;
       const end = this.#runOnce(script, call);
       if (typeof end === 'number') return end;
       this.#calls.undo();
@@ -179,7 +189,7 @@ export class ScriptRunner implements ScriptHost {
       else {
         // Other clients come before the next command of this one. After a slow script, a transaction must end, too.
         const { callWorkMax, transactionArgumentsMax, transactionScriptWorkMax } = engineLimits;
-        const isSlow = end.error === this.#bounds.tooSlow;
+        const isSlow = end.error === tooSlowError(this.#microsecondsMax);
         const leastWork = isSlow ? transactionArgumentsMax + transactionScriptWorkMax : callWorkMax;
         this.#calls.end(leastWork);
         this.#options.count?.(isSlow ? 'slowScripts' : 'largeScripts');
@@ -232,9 +242,14 @@ export class ScriptRunner implements ScriptHost {
     const nowMs = this.#options.monotonicMs?.() ?? performance.now();
     if (nowMs < this.#checksAtMs) return;
     const used = this.#cpu();
-    if (this.#endsAt === 0) this.#endsAt = used + this.#bounds.cpuMicrosecondsMax;
-    if (used > this.#endsAt) throw new ScriptEnd('error', this.#bounds.tooSlow);
+    if (this.#endsAt === 0) this.#endsAt = used + this.#microsecondsMax;
+    if (used > this.#endsAt) throw new ScriptEnd('error', tooSlowError(this.#microsecondsMax));
     this.#checksAtMs = nowMs + (this.#endsAt - used) / 1000;
+  }
+
+  get #microsecondsMax(): number {
+    if (!this.#writes || this.#calls.isQueued) return this.#bounds.cpuMicrosecondsMax;
+    return findWritingMicroseconds(this.#bounds, this.#options.promiseMs?.() ?? 0);
   }
 
   #readTime(): number {

@@ -62,6 +62,7 @@ export function makeServices(
       engine,
       memory: start.scripts,
       limitFactor: start.settings.scriptLimitFactor,
+      promiseMs: () => settings().promiseMilliseconds,
       nowMicroseconds,
       log: (isWarning, message) => log[isWarning ? 'warn' : 'info']({}, message),
       count: (name) => row?.add(name, 1),

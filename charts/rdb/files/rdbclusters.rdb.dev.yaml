@@ -2270,6 +2270,7 @@ spec:
                 scriptLimitFactor:
                   description: >-
                     Multiplies the time (50 ms) and the memory (2 MiB) of a script, and the time of a transaction.
+                    Scripts that write usually have 150 ms already, so they get more time from factor 4 on.
                     Default: 1. Each further step takes up to 96 MiB for each data thread from the memory for data.
                     So raise resources.limits.memory in the same change, by 125 MiB for each step and thread (150 MiB with TLS).
                     failover.promiseMilliseconds must be at least 250 times this factor. A change replaces all pods, one at a time.

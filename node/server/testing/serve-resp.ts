@@ -125,6 +125,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       scripts: new ScriptRunner({
         engine: own,
         memory: scripts,
+        promiseMs: () => settings.promiseMilliseconds,
         nowMicroseconds,
         count: (name) => statistics.rows[thread]?.add(name, 1),
       }),
