@@ -25,6 +25,7 @@ import { appendBatch } from './replicate.ts';
 import { beginShutdown, countForbiddenAnswers, countMissingLeases } from './shutdown.ts';
 import { notBegun, queueCut } from './snapshot-sender.ts';
 import { applyCommittedSplit } from './split.ts';
+import { reportRecordedLoss } from './total-loss.ts';
 
 /** Changes the state as this input requires. `applyRules` then derives what follows. */
 export function handleInput(state: State, input: Input): void {
@@ -89,6 +90,7 @@ function handleRareInput(state: State, input: RareInput): void {
       emitEvent(state, { kind: 'store-trouble', message: input.message });
       break;
     case 'won':
+      reportRecordedLoss(state);
       tracker.won(input.request, input.lease);
       writes.succeeded();
       break;

@@ -62,6 +62,13 @@ function removeLostLeader(lease: CurrentLease): Intent | undefined {
   return { base: lease, edit: { ...noEdit(lease), leader: undefined } };
 }
 
+/** Call this when the edit in flight has won. The next leader finds a free Lease, so it reports no loss. */
+export function reportRecordedLoss(state: State): void {
+  const edit = state.tracker.writing;
+  if (edit?.cause !== 'TotalLoss') return;
+  emitEvent(state, { kind: 'total-loss', generation: edit.generation, action: 'reset' });
+}
+
 export function isLost(state: State, lease: CurrentLease): boolean {
   return lease.inSync.length > 0 && lease.inSync.every((member) => state.options.gone.has(member));
 }
