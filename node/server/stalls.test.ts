@@ -32,6 +32,7 @@ import { encode, RawClient } from './testing/raw-client.ts';
 const turnMsMax = 15;
 /** Only scripts can take longer. Then their writes are undone or committed. */
 const scriptTurnMsMax = scriptLimits.cpuMicrosecondsMax / 1000 + turnMsMax;
+const writingScriptTurnMsMax = scriptLimits.writingMicrosecondsMax / 1000 + turnMsMax;
 /**
  * Commands that return a result for each of thousands of members don't run in slices, and each member can be in another part of the
  * memory. DUMP and RESTORE copy the longest value and calculate its checksum, which takes about 15 ms. Heartbeats have much more
@@ -219,8 +220,9 @@ describe('a node with a million keys', function () {
   it('is held up by long scripts for a limited time', async () => {
     for (const [script, make] of longScripts) {
       const bytes = make();
-      const stallMs = await shortestStallMs(() => exchange(bytes), scriptTurnMsMax);
-      expect(stallMs, script).to.be.at.most(scriptTurnMsMax);
+      const msMax = script.includes('"INCR"') ? writingScriptTurnMsMax : scriptTurnMsMax;
+      const stallMs = await shortestStallMs(() => exchange(bytes), msMax);
+      expect(stallMs, script).to.be.at.most(msMax);
     }
   });
 

@@ -61,6 +61,7 @@ const expensiveScripts = [
   'local t = {} for i = 1, 1e5 do t[i] = -i end table.sort(t)',
   'return cjson.encode(cjson.decode("[" .. ("[1],"):rep(1e5) .. "1]"))',
   'while true do redis.call("INCR", KEYS[1] .. ":i") end',
+  'redis.call("INCR", KEYS[1] .. ":i") while true do end',
   'return {ok = ("\\n"):rep(1e6)}',
   'local s = ("f"):rep(1e6) while true do tonumber(s, 16) end',
   // Only this one is committed.
