@@ -195,10 +195,10 @@ async function runPhases(context: Context, view: View, failures: number): Promis
 /** A mistake in the spec must not turn a restart of all pods into an outage. */
 async function recoverDespiteSpec(context: Context): Promise<void> {
   const { cluster, observed, findings } = context;
-  const { paused, hibernate: stops } = cluster.spec;
-  if (paused || stops || !observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) return;
-  // Nodes only answer an operator that has their key.
+  if (cluster.spec.paused || observed.statefulSet === undefined) return;
+  // Nodes only answer an operator that has their key. Their figures can also make the spec valid.
   if ((await ensurePeerSecret(context)) === undefined) return;
+  if (cluster.spec.hibernate || !observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) return;
   await checkLeases(context);
   if (findings.outdatedShards.size > 0) return;
   // The mistake must not give up the writes of a missing volume.

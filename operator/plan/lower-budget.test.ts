@@ -129,9 +129,12 @@ describe('a spec that leaves less memory for data', () => {
 
   it('waits until a new operator has measured the data', async () => {
     await fillCluster(10);
+    world.restartOperator();
     world.editSpec(withLimit('768Mi'));
     await world.reconcile({ figures: undefined });
     expect(world.condition('ConfigurationValid')?.message).to.include('has not measured');
+    const { uid = '' } = world.get(resourceTypes.RDbCluster, 'demo').metadata;
+    expect(world.tools.history.knownPeerSecret(uid), 'the key to measure with').to.be.an('object');
     expect(await applyChange({})).to.equal(true);
   });
 });
