@@ -17,8 +17,11 @@ describe('a spec that leaves less memory for data', () => {
   afterEach(() => world[Symbol.asyncDispose]());
 
   /** Each of three nodes has all data. They have 491 MiB for it. */
-  async function fillCluster(dataMebibytes: number): Promise<void> {
-    world.create({ shards: 6, replicationFactor: 3, threads: 1, ...withLimit('1Gi') });
+  async function fillCluster(
+    dataMebibytes: number,
+    spec: Partial<RDbClusterSpec> = {},
+  ): Promise<void> {
+    world.create({ shards: 6, replicationFactor: 3, threads: 1, ...withLimit('1Gi'), ...spec });
     world.budgetBytes = 491.9 * mebibyte - nodeLimits.followerFreeBytesMin;
     const bytes = (dataMebibytes * mebibyte) / 6;
     for (let shard = 0; shard < 6; shard++) world.loads.set(shard, { bytes });
@@ -106,16 +109,30 @@ describe('a spec that leaves less memory for data', () => {
     });
   }
 
-  it('stays refused while all pods and the operator restart', async () => {
-    await fillCluster(450);
+  /** Returns whether a refused limit, or a slightly higher one, is applied while no pod is ready. */
+  async function applyDuringRestart(): Promise<boolean> {
     for (const { metadata } of world.list(resourceTypes.Pod)) {
       world.edit(resourceTypes.Pod, metadata.name, (pod) => ({ ...pod, status: {} }), 'status');
     }
-    const before = readTemplate();
-    await applyChange(withLimit('768Mi'));
+    expect(await applyChange(withLimit('768Mi'))).to.equal(false);
+    const before = JSON.stringify(readTemplate());
     await world.reconcile({ figures: undefined });
-    await world.reconcile({ figures: { collectedMs: 0, shards: undefined, nodes: new Map() } });
-    expect(readTemplate()).to.deep.equal(before);
+    for (const limit of ['768Mi', '800Mi']) {
+      world.editSpec(withLimit(limit));
+      await world.reconcile({ figures: { collectedMs: 0, shards: undefined, nodes: new Map() } });
+    }
+    return JSON.stringify(readTemplate()) !== before;
+  }
+
+  it('stays refused while the operator and all pods with volumes restart', async () => {
+    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+    await fillCluster(450, { persistence });
+    expect(await applyDuringRestart()).to.equal(false);
+  });
+
+  it('is applied once all pods without volumes have ended', async () => {
+    await fillCluster(450);
+    expect(await applyDuringRestart()).to.equal(true);
   });
 
   it('can undo a higher limit although no node answers', async () => {

@@ -8,6 +8,7 @@ import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import type { Context, Figures } from '../reconcile-context.ts';
 import { resolveDataBudget } from '../resolve-spec.ts';
+import { makesClaims } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
 import { isReady } from './pod-health.ts';
 
@@ -24,10 +25,14 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   // A cache evicts what doesn't fit.
   if (!(budget > 0 && budget < before) || cluster.spec.memory.whenFull !== 'Refuse') return [];
   const change = `the spec lowers the memory for data of each node from ${before}Mi to ${budget}Mi`;
-  const refusal = `${change}, and the data needs`;
+  const refuse = (needed: number): string[] => [
+    `${change}, and the data needs ${needed}Mi: raise resources.limits.memory or nodes, delete keys, or undo the change`,
+  ];
   // Otherwise a restart of all pods would apply the spec, and no node could load its volume.
-  const earlier = listReportedProblems(cluster).find((problem) => problem.startsWith(refusal));
-  if (earlier !== undefined && figures?.shards?.size !== observed.shardCount) return [earlier];
+  const hasUnmeasuredVolumes =
+    makesClaims(statefulSet) && figures?.shards?.size !== observed.shardCount;
+  const reported = readReportedNeed(cluster);
+  if (hasUnmeasuredVolumes && reported > budget) return refuse(reported);
   const unmeasured = `${change}, and the operator has not measured the data yet`;
   if (figures === undefined) return [unmeasured];
   // The change can undo a rollout that is stuck, which must always be possible.
@@ -42,15 +47,13 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   // If the wanted nodes are too few even now, the data stays on all nodes.
   const share = data / (data / wanted > before ? Math.max(wanted, figures.nodes.size) : wanted);
   const needed = Math.ceil((share * 100) / limits.memoryFullPercent) + keptFreeMebibytes;
-  if (needed <= budget) return [];
-  return [
-    `${refusal} ${needed}Mi: raise resources.limits.memory or nodes, delete keys, or undo the change`,
-  ];
+  return needed <= budget ? [] : refuse(needed);
 }
 
-function listReportedProblems({ status }: Input['cluster']): readonly string[] {
+/** Returns the MiB in the current refusal, or 0. The status keeps them while the operator restarts. */
+function readReportedNeed({ status }: Input['cluster']): number {
   const condition = status?.conditions?.find(({ type }) => type === 'ConfigurationValid');
-  return condition?.message.split('; ') ?? [];
+  return Number(/the data needs (\d+)Mi/.exec(condition?.message ?? '')?.[1] ?? 0);
 }
 
 /** Whether a pod with the template of the StatefulSet is ready. */
