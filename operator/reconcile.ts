@@ -163,7 +163,10 @@ async function runPhases(context: Context, view: View, failures: number): Promis
   const { findings, cluster, resolved } = context;
   try {
     await observeRestore(context, view);
-    if (resolved.problems.length > 0) return await recoverDespiteSpec(context);
+    if (resolved.problems.length > 0) {
+      await recoverDespiteSpec(context);
+      return recordLostShards(context);
+    }
     if (cluster.spec.paused) return await planWithoutChanges(context);
     if (await hibernate(context, view)) return;
     await provisionObjects(context, view);
@@ -207,7 +210,7 @@ async function recoverDespiteSpec(context: Context): Promise<void> {
 
 /** For a paused cluster: finds out what the operator would do, and changes nothing. */
 async function planWithoutChanges(context: Context): Promise<void> {
-  const { observed, findings, acceptance, tools, nowMs } = context;
+  const { observed, findings, acceptance } = context;
   await checkCertificates(context);
   const template = templateOf(context, imageOf(context));
   findings.template = template;
@@ -218,10 +221,16 @@ async function planWithoutChanges(context: Context): Promise<void> {
   }
   const accepted = acceptance.templateHash === template.hash;
   findings.replacement = planReplacement(observed, { template, accepted });
-  for (const { shard } of findLosses(observed, { history: tools.history, nowMs })) {
-    findings.lostShards.add(shard);
-  }
+  recordLostShards(context);
   requestRecheck(findings, limits.resyncMs);
+}
+
+/** For a reconcile that restarts no shard. Otherwise the acceptance of its loss would count as used. */
+function recordLostShards({ observed, findings, tools, nowMs }: Context): void {
+  if (findings.outdatedShards.size > 0) return;
+  for (const { shard } of findLosses(observed, { history: tools.history, nowMs })) {
+    if (!findings.livingShards.has(shard)) findings.lostShards.add(shard);
+  }
 }
 
 /** Records facts that the API server may no longer show when the operator needs them. */

@@ -61,6 +61,24 @@ describe('shards with stored copies', () => {
     });
   }
 
+  it('need a person for a missing volume while the spec is invalid, also under Reset', async () => {
+    await start(2, 'Reset');
+    world.editSpec({ resources: { limits: { memory: '1Mi' } } });
+    world.kubernetes.breakPod('demo-2');
+    for (const node of nodes) world.kubernetes.restartContainer(node);
+    await world.settle();
+    world.offsetMs += limits.volumesMs;
+    await world.settle();
+    expect(world.reasonOf('Degraded')).to.equal('DataLossHeld');
+    // A new operator waits for the volume again, and must keep the acceptance meanwhile.
+    world.restartOperator();
+    world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+    await world.settle();
+    world.offsetMs += limits.volumesMs;
+    await world.settle();
+    expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+  });
+
   for (const order of [nodes, nodes.toReversed()]) {
     it(`continue after a power failure if ${order.join(', ')} return in this order`, async () => {
       await start(3);
