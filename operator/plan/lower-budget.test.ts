@@ -109,6 +109,14 @@ describe('a spec that leaves less memory for data', () => {
     });
   }
 
+  it('is refused with the numbers although a new pod has not answered yet', async () => {
+    await fillCluster(450);
+    world.editSpec(withLimit('768Mi'));
+    const whole = world.figures() ?? expect.fail();
+    await world.reconcile({ figures: { ...whole, nodes: new Map([...whole.nodes].slice(1)) } });
+    expect(world.condition('ConfigurationValid')?.message).to.include('the data needs 482Mi');
+  });
+
   /** Returns whether a refused limit, or a slightly higher one, is applied while no pod is ready. */
   async function applyDuringRestart(): Promise<boolean> {
     for (const { metadata } of world.list(resourceTypes.Pod)) {

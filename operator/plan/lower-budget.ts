@@ -39,15 +39,15 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   const mayUndo =
     figures.nodes.size === 0 ? !hasReadyCurrentPod(observed) : hasSmallNode(figures, budget);
   if (mayUndo) return [];
-  // An accepted spec is never checked again, so one incomplete measurement must not decide.
-  const silent = observed.nodes.find(({ name, pod }) => isReady(pod) && !figures.nodes.has(name));
-  if (silent !== undefined) return [`${unmeasured}: ${silent.name} has not answered`];
   const data = (sumShardBytes(figures) * cluster.spec.replicationFactor) / mebibyte;
   const wanted = wantedNodes(cluster);
   // If the wanted nodes are too few even now, the data stays on all nodes.
   const share = data / (data / wanted > before ? Math.max(wanted, figures.nodes.size) : wanted);
   const needed = Math.ceil((share * 100) / limits.memoryFullPercent) + keptFreeMebibytes;
-  return needed <= budget ? [] : refuse(needed);
+  if (needed > budget) return refuse(needed);
+  // An accepted spec is never checked again, so one incomplete measurement can only refuse.
+  const silent = observed.nodes.find(({ name, pod }) => isReady(pod) && !figures.nodes.has(name));
+  return silent === undefined ? [] : [`${unmeasured}: ${silent.name} has not answered`];
 }
 
 /** Returns the MiB in the current refusal, or 0. The status keeps them while the operator restarts. */
