@@ -220,7 +220,8 @@ describe('a node with a million keys', function () {
   it('is held up by long scripts for a limited time', async () => {
     for (const [script, make] of longScripts) {
       const bytes = make();
-      const msMax = script.includes('"INCR"') ? writingScriptTurnMsMax : scriptTurnMsMax;
+      const isEndlessWriter = /"INCR".* while true/.test(script);
+      const msMax = isEndlessWriter ? writingScriptTurnMsMax : scriptTurnMsMax;
       const stallMs = await shortestStallMs(() => exchange(bytes), msMax);
       expect(stallMs, script).to.be.at.most(msMax);
     }
