@@ -1,6 +1,6 @@
 import type { Engine } from '../engine/types.ts';
 
-/** The mean of both sides of the index, with their free places (docs/engine.md). */
+/** Both sides of the index together need this on average, including their free places (docs/engine.md). */
 const indexBytesOfKey = 13;
 
 /**

@@ -28,7 +28,7 @@ export function findBudgetProblems({ cluster, observed, figures }: Input): strin
   const refuse = (needed: number): string[] => [
     `${change}, and the data needs ${needed}Mi: raise resources.limits.memory or nodes, delete keys, or undo the change`,
   ];
-  // Otherwise a restart of all pods would apply the spec, and no node could load its volume.
+  // A refusal must outlast a restart of all pods, because smaller nodes could not load their volumes.
   const hasUnmeasuredVolumes =
     makesClaims(statefulSet) && figures?.shards?.size !== observed.shardCount;
   const reported = readReportedNeed(cluster);
