@@ -105,7 +105,7 @@ export const reasons = {
     NotEnoughInSync: {
       status: false,
       meaning:
-        'Some shards have fewer copies in sync than minInSyncReplicas. They serve reads, but refuse writes.',
+        'Some shards have fewer copies in sync than minInSyncReplicas. They refuse writes. They serve reads, unless their only copy in sync has taken over from an unreachable node.',
       action: 'Bring back the nodes that the message names, or lower minInSyncReplicas.',
     },
   },

@@ -6,9 +6,10 @@
  * run at any time, and continues where an interrupted one stopped.
  *
  * The phases run in this order: `provisionObjects`, `checkLeases`, `updateRunningNodes`,
- * `carryOutRequests`, `updateAssignments`, `recoverShards`, `restartLostShards`, `recreateLeases`,
- * `replaceNextPod`, `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`, `runBackups`,
- * `runImports`, `reportStatus`. With `spec.hibernate`, only `hibernate` and the last three run.
+ * `carryOutRequests`, `updateAssignments`, `reinstateReplicas`, `recoverShards`, `restartLostShards`,
+ * `recreateLeases`, `replaceNextPod`, `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`,
+ * `runBackups`, `runImports`, `reportStatus`. With `spec.hibernate`, only `hibernate` and the last
+ * three run.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { messageOf } from './errors.ts';
@@ -30,6 +31,7 @@ import { moveEmptyPod } from './phases/move-empty-pod.ts';
 import { provisionObjects } from './phases/provision-objects.ts';
 import { recoverShards } from './phases/recover-shards.ts';
 import { recreateLeases } from './phases/recreate-leases.ts';
+import { reinstateReplicas } from './phases/reinstate-replicas.ts';
 import { replaceNextPod } from './phases/replace-pods.ts';
 import { reportStatus } from './phases/report-status.ts';
 import { restartLostShards } from './phases/restart-lost-shards.ts';
@@ -176,6 +178,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await updateRunningNodes(context);
     await carryOutRequests(context);
     await updateAssignments(context);
+    await reinstateReplicas(context);
     await recoverShards(context);
     await restartLostShards(context);
     await recreateLeases(context);
@@ -201,11 +204,13 @@ async function recoverDespiteSpec(context: Context): Promise<void> {
   if (cluster.spec.paused || observed.statefulSet === undefined) return;
   // Nodes only answer an operator that has their key. Their figures can also make the spec valid.
   if ((await ensurePeerSecret(context)) === undefined) return;
-  if (cluster.spec.hibernate || !observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) return;
+  if (cluster.spec.hibernate) return;
   await checkLeases(context);
   if (findings.outdatedShards.size > 0) return;
   // The mistake must not give up the writes of a missing volume.
-  await recoverShards({ ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } });
+  const holding: Context = { ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } };
+  await reinstateReplicas(holding);
+  if (observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) await recoverShards(holding);
 }
 
 /** For a paused cluster: finds out what the operator would do, and changes nothing. */

@@ -47,6 +47,7 @@ export const recoverFrom = (
 ): ShardLeaseContent => ({
   ...content,
   leader: undefined,
+  eligible: undefined,
   // An old Lease can have been restored.
   generation: Math.max(content.generation, generation),
   epoch: Math.max(content.epoch, epoch),

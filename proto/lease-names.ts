@@ -12,6 +12,7 @@ export const labelNames = {
 export const annotationNames = {
   assignment: 'rdb.dev/assignment',
   inSync: 'rdb.dev/in-sync',
+  eligible: 'rdb.dev/eligible',
   generation: 'rdb.dev/generation',
   revision: 'rdb.dev/revision',
   lastFailover: 'rdb.dev/last-failover',

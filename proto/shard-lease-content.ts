@@ -50,6 +50,11 @@ export interface ShardLeaseContent {
    * empty.
    */
   readonly inSync: readonly Member[];
+  /**
+   * Former members that still hold every committed write; undefined if there are none. They return to the
+   * set if all its members end.
+   */
+  readonly eligible?: readonly Member[] | undefined;
   /** Always a member of `inSync`. */
   readonly leader: Member | undefined;
   /** 0 before the first leader. */
@@ -86,6 +91,8 @@ export function parseShardLease(lease: LeaseFields): Result<ShardLeaseContent> {
   if (!assignment.ok) return assignment;
   const inSync = readMembers(lease, annotationNames.inSync);
   if (!inSync.ok) return inSync;
+  const eligible = readEligible(lease);
+  if (!eligible.ok) return eligible;
   const generation = readInteger(lease, annotationNames.generation, {
     min: 1,
     max: Number.MAX_SAFE_INTEGER,
@@ -119,6 +126,7 @@ export function parseShardLease(lease: LeaseFields): Result<ShardLeaseContent> {
     generation: generation.content,
     revision: revision.content,
     lastFailover: lastFailover.content,
+    ...(eligible.content.length === 0 ? {} : { eligible: eligible.content }),
     ...(firstSlot.content === undefined ? {} : { firstSlot: firstSlot.content }),
     ...(lastSlot.content === undefined ? {} : { lastSlot: lastSlot.content }),
     ...(parent.content === undefined ? {} : { parent: parent.content }),
@@ -138,6 +146,7 @@ export function formatShardLease(content: ShardLeaseContent, nowMs: number): Lea
     annotations: {
       [annotationNames.assignment]: content.assignment.join(','),
       [annotationNames.inSync]: content.inSync.map(formatMember).join(','),
+      [annotationNames.eligible]: content.eligible?.map(formatMember).join(',') ?? null,
       [annotationNames.generation]: String(content.generation),
       [annotationNames.revision]: String(content.revision),
       [annotationNames.lastFailover]:
@@ -158,6 +167,17 @@ export function formatShardLease(content: ShardLeaseContent, nowMs: number): Lea
   };
   assertReadable(parseShardLease(asFields(write)));
   return write;
+}
+
+/**
+ * Returns the next content of a Lease whose members have all certainly ended: the eligible replicas are
+ * members again, and can campaign. The ended members stay, because their volumes can be needed.
+ */
+export function reinstateEligible(content: ShardLeaseContent): ShardLeaseContent {
+  const { eligible = [], inSync, ...rest } = content;
+  const returning = eligible.filter((one) => !inSync.some((member) => sameMember(member, one)));
+  const revision = content.revision + 1;
+  return { ...rest, inSync: [...inSync, ...returning], leader: undefined, revision };
 }
 
 /** An invalid request has no effect, and must not make the Lease invalid. */
@@ -188,6 +208,11 @@ const formatOptional = (value: number | undefined): string | null =>
 function readOptional(lease: LeaseFields, name: string, max: number): Result<number | undefined> {
   if (lease.annotations[name] === undefined) return { ok: true, content: undefined };
   return readInteger(lease, name, { min: 0, max });
+}
+
+function readEligible(lease: LeaseFields): Result<readonly Member[]> {
+  if (lease.annotations[annotationNames.eligible] === undefined) return { ok: true, content: [] };
+  return readMembers(lease, annotationNames.eligible);
 }
 
 function readStoredMember({ annotations }: LeaseFields): Result<Member | undefined> {

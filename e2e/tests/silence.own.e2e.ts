@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { after, afterEach, before, describe, it } from 'mocha';
 import { cut, heal } from '../cluster/faults.ts';
+import { waitUntil } from '../cluster/run-command.ts';
 import { nodePods } from '../support/demo.ts';
 import { testEnvironment } from '../support/environment.ts';
 import { againWithinMs, requireThree } from '../support/fault-clusters.ts';
@@ -137,6 +138,26 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
       cut(status.podIP, 'all'),
     );
     expectBelow(findings, againWithinMs);
+  });
+
+  it('two nodes that are stopped until the third one is killed: no write is lost', async () => {
+    const title = 'SIGSTOP of two of three nodes, then SIGKILL of the third';
+    await FaultScenario.play(title, three, async (scenario) => {
+      const pods = await scenario.podsByLeadership();
+      const [last, ...others] = pods;
+      if (last === undefined) throw new Error('the cluster has no pods');
+      const names = pods.map(({ metadata }) => metadata.name);
+      await scenario.strike(names, async (before) => {
+        for (const pod of others) signalPod(pod, 'SIGSTOP');
+        await waitUntil('the third node is the last member of all sets', 30_000, async () =>
+          (await scenario.shards()).every(({ inSync }) => inSync.length === 1),
+        );
+        signalPod(last, 'SIGKILL');
+        for (const pod of others) signalPod(pod, 'SIGCONT');
+        await scenario.waitForSuccessors([last.metadata.name], before);
+      });
+      await scenario.waitUntilInSync();
+    });
   });
 });
 

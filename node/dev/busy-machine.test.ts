@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keyToShard } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
-import { Cluster } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
 import { localhost } from './cluster-ports.ts';
 import { freePorts } from './free-ports.ts';
@@ -56,5 +56,27 @@ describe('a local cluster on a busy machine', function () {
     );
     expect(changed, 'shards with another leader').to.deep.equal([]);
     expect(new Set(testKeys.map((key) => keyToShard(key, shardCount))).size).to.equal(shardCount);
+  });
+
+  it('keeps all data when two nodes get no processor time, and then the third one dies', async () => {
+    const [last, ...others] = cluster.nodes;
+    const deadline = { timeoutMs: 20_000 };
+    await cluster.until((shards) => shards.every(({ inSync }) => inSync.length === 3), deadline);
+    for (const node of others) node.signal('SIGSTOP');
+    try {
+      await cluster.until((shards) => shards.every(({ inSync }) => inSync.length === 1), deadline);
+      last?.signal('SIGKILL');
+      await cluster.until((shards) => shards.every(({ leader }) => !leader), deadline);
+    } finally {
+      for (const node of others) node.signal('SIGCONT');
+    }
+    await cluster.until(
+      (shards) => shards.every(({ leader, inSync }) => leader && inSync.length === 3),
+      deadline,
+    );
+    await cluster.ready(deadline);
+    const plain = new Redis({ host: localhost, port: cluster.ports[1]?.any ?? 0 });
+    const values = await plain.mget(testKeys).finally(() => plain.disconnect());
+    expect(values).to.deep.equal(testKeys.map(() => 'second'));
   });
 });

@@ -12,6 +12,7 @@ import {
   nodeLeaseName,
   parseNodeLease,
   parseShardLease,
+  reinstateEligible,
   type ShardLeaseContent,
   shardLeaseName,
 } from '@r-db/proto/leases.ts';
@@ -74,7 +75,10 @@ export class LostSets {
     ).flat();
     if (lost.length === 0) return;
     const copies = await stored.readCopies();
-    for (const { shard, lease, content } of lost) {
+    for (const { shard } of lost) {
+      // A restarted node can have reinstated the eligible replicas meanwhile.
+      const { lease, content } = this.#findLost(shard) ?? {};
+      if (lease === undefined || content === undefined) continue;
       try {
         const chosen = recoverShard({ shard, content, copies, folder: 'the data folder' });
         // If a late request has changed the Lease, the next end of a process repeats this.
@@ -91,7 +95,7 @@ export class LostSets {
     const lease = leaseOf(shardLeaseName(shape.cluster, shard));
     const parsed = lease && parseShardLease(lease);
     if (lease === undefined || !parsed?.ok) return undefined;
-    const { content } = parsed;
+    const content = parsed.content.eligible ? reinstateEligible(parsed.content) : parsed.content;
     const isLost = content.inSync.every((one) => this.#ended.has(`${one.node}/${one.incarnation}`));
     return isLost && content.inSync.length >= 2 ? { shard, lease, content } : undefined;
   }

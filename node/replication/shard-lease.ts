@@ -50,6 +50,7 @@ export function readShardLease(
       generation: generation(content.generation),
       leader: content.leader === undefined ? undefined : incarnationOf(content.leader),
       inSync: content.inSync.map(incarnationOf),
+      eligible: content.eligible?.map(incarnationOf),
       assignment: content.assignment,
       firstSlot: content.firstSlot,
       lastSlot: content.lastSlot,
@@ -98,6 +99,7 @@ export function changeOf(base: Lease, edit: LeaseEdit, times: EditTimes): LeaseC
     {
       assignment: content.assignment,
       inSync: edit.inSync.map(memberOf),
+      eligible: edit.eligible?.map(memberOf),
       leader: edit.leader === undefined ? undefined : memberOf(edit.leader),
       epoch: edit.epoch,
       generation: edit.generation,

@@ -1,7 +1,7 @@
 /** The nodes that share a shard with this one. This node keeps a connection to each of them. */
 
 import { type Incarnation, nodeOf } from './core/identity.ts';
-import type { ShardLease } from './core/lease.ts';
+import { listHolders, type ShardLease } from './core/lease.ts';
 
 export class SharedNodes {
   readonly #self: string;
@@ -23,7 +23,7 @@ export class SharedNodes {
   update(shard: number, lease: ShardLease | undefined): boolean {
     if (this.#leases[shard] === lease) return false;
     this.#leases[shard] = lease;
-    const named = new Set([...(lease?.assignment ?? []), ...(lease?.inSync.map(nodeOf) ?? [])]);
+    const named = new Set(lease && [...lease.assignment, ...listHolders(lease).map(nodeOf)]);
     const nodes = named.has(this.#self) ? [...named] : [];
     let changed = false;
     for (const node of nodes) changed = this.#count(node, 1) || changed;

@@ -8,6 +8,7 @@ export const profileOf: Readonly<Record<BreakableRule, ProfileName>> = {
   'shrink-early': 'store',
   'shrink-early-commit': 'store',
   'shrink-early-promise': 'store',
+  'commit-past-eligible': 'last-members',
   'grow-late': 'joins',
   'grow-late-commit': 'joins',
   'grow-late-promise': 'joins',

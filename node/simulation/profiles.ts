@@ -364,6 +364,28 @@ export const profiles = {
     watchMs: 2_000,
     reads: 0.1,
   },
+  /** Sets shrink to one member, which then dies. Its eligible replicas must have every write. */
+  'last-members': {
+    ...aimed,
+    minInSync: 2,
+    steps: 80,
+    faults: { 'last-member': 0.025, crash: 0.005, cut: 0.01, heal: 0.02, 'hand-over': 0.02 },
+    clientPauseMs: 40,
+  },
+  /** The same beside all other changes of a shard. */
+  'last-members-mixed': {
+    ...general,
+    nodes: 4,
+    minInSync: 2,
+    totalLoss: 'Reset',
+    assigned: [2, 3],
+    steps: 80,
+    faults: {
+      ...general.faults,
+      ...{ 'last-member': 0.02, stop: 0.01, move: 0.02, settings: 0.01, 'delete-lease': 0 },
+    },
+    logBytesMax: 100,
+  },
   /** Nodes are asked to end, one or several at a time, while others crash and return. */
   stops: {
     ...general,

@@ -343,15 +343,15 @@ export class Cluster {
   }
 
   /**
-   * Marks shards whose whole in-sync set is dead. Their data is lost, and the next generation gets
-   * a new checker.
+   * Marks shards whose members and eligible replicas are all dead. Their data is lost, and the next
+   * generation gets a new checker.
    */
   loseSets(): void {
     if (this.volumes !== undefined) return;
     for (const checker of this.checkers) {
       if (checker.lost) continue;
-      const { inSync = [] } = this.store.lastLease(checker.shard) ?? {};
-      if (inSync.length === 0 || inSync.some((member) => this.lives(member))) continue;
+      const { inSync = [], eligible = [] } = this.store.lastLease(checker.shard) ?? {};
+      if (inSync.length === 0 || [...inSync, ...eligible].some((one) => this.lives(one))) continue;
       checker.lost = true;
       this.lost++;
     }

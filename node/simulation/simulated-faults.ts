@@ -77,6 +77,8 @@ export const faults = {
    * with its old data.
    */
   succession: (context) => succession(context),
+  /** All other nodes are silent until one node is the last member of its sets. Then it dies. */
+  'last-member': (context, process) => killLastMember(context, process),
   /**
    * An isolated leader misses that its shard was split, and that all others lost it. It must not begin
    * the shard again before it knows about the split.
@@ -250,6 +252,23 @@ function succession(context: FaultContext): void {
       if (random() < 0.5) isolate(cluster, next, 1_500 + random() * 1_500);
       else crash(context, next, 3_000);
     });
+  });
+}
+
+function killLastMember(context: FaultContext, last: Process): void {
+  const { cluster, restartMs } = context;
+  const { random, clock } = cluster.world;
+  const silenceMs = 2_000 + random() * 4_000;
+  for (const other of cluster.processes) {
+    if (other === last) continue;
+    // A batch can reach the last member, and not the others.
+    clock.after(random() * 100, () => {
+      if (random() < 0.5) other.pause(silenceMs);
+      else isolate(cluster, other, silenceMs);
+    });
+  }
+  clock.after(silenceMs - random() * 300, () => {
+    if (last.alive) kill(context, last, restartMs);
   });
 }
 

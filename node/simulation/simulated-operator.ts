@@ -20,7 +20,7 @@ import {
   nextEpoch,
   nextGeneration,
 } from '../replication/core/identity.ts';
-import type { ShardLease } from '../replication/core/lease.ts';
+import { listHolders, type ShardLease } from '../replication/core/lease.ts';
 import type { Position } from '../replication/core/position.ts';
 import { incarnationOf } from '../replication/shard-lease.ts';
 import { epochMs } from './session-client.ts';
@@ -94,6 +94,11 @@ export class Operator {
       const assigned = this.#assignments[shard] ?? [];
       if (assigned.join() !== assignment.join()) store.put(shard, { assignment: assigned });
       if (inSync.length === 0 || inSync.some((member) => this.#cluster.lives(member))) continue;
+      if (lease.eligible !== undefined) {
+        world.note(() => `operator: the eligible replicas of shard ${shard} return`);
+        store.put(shard, { leader: undefined, inSync: listHolders(lease), eligible: undefined });
+        continue;
+      }
       if (this.#cluster.volumes !== undefined) {
         this.#recover(shard, lease).catch((error: unknown) =>
           this.#cluster.guarded(() => {

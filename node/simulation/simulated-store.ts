@@ -328,6 +328,7 @@ export class SimulatedStore {
     const content = {
       ...wanted,
       inSync: wanted.inSync.map(memberOf),
+      eligible: wanted.eligible?.map(memberOf),
       leader: leader === undefined ? undefined : memberOf(leader),
       recoverFrom: recoverFrom && memberOf(recoverFrom),
       lastFailover: undefined,
@@ -430,6 +431,7 @@ function shardNumber(name: string): number {
 function causeOf(by: string, before: ShardLease, after: ShardLease): Cause {
   if (after.parent !== undefined) return 'Prepare';
   if (after.generation !== before.generation) return 'TotalLoss';
+  if (after.leader === undefined && after.inSync.length > before.inSync.length) return 'Reinstate';
   if (after.leader !== before.leader) {
     if (after.leader === undefined) return 'Shutdown';
     if (before.leader === undefined) return before.inSync.length === 0 ? 'Free' : 'Campaign';
@@ -441,6 +443,7 @@ function causeOf(by: string, before: ShardLease, after: ShardLease): Cause {
 
 const leaseText = (lease: ShardLease): string => {
   const { uid, revision, epoch, generation, leader, inSync, parent } = lease;
+  const eligible = lease.eligible === undefined ? '' : ` eligible=${lease.eligible}`;
   const planned = parent === undefined ? '' : ` parent=${parent}`;
-  return `${uid} r${revision} e${epoch} g${generation} leader=${leader ?? '-'} set=${inSync.join(',') || '-'}${planned}`;
+  return `${uid} r${revision} e${epoch} g${generation} leader=${leader ?? '-'} set=${inSync.join(',') || '-'}${eligible}${planned}`;
 };

@@ -102,4 +102,14 @@ export const splitProfiles = {
     clientPauseMs: 60,
     keys: 3,
   },
+  /** Writes need two copies, and members fail at the moment of a split. */
+  'split-minimum': {
+    ...aimed,
+    minInSync: 2,
+    steps: 80,
+    faults: { split: 0.3, 'last-member': 0.015, crash: 0.05, pause: 0.02, cut: 0.02, heal: 0.08 },
+    cutAtSplit: 0.5,
+    clientPauseMs: 60,
+    keys: 3,
+  },
 } as const satisfies Record<string, Profile>;

@@ -65,4 +65,17 @@ export const volumeProfiles = {
     hasVolumes: true,
     restartMs: 600,
   },
+  /** Writes need two copies, so sets list eligible replicas. */
+  'eligible-volumes': {
+    ...general,
+    minInSync: 2,
+    steps: 80,
+    faults: {
+      ...{ ...general.faults, 'last-member': 0.02, 'power-failure': 0.01, volume: 0.05 },
+      ...{ stop: 0.01, 'delete-lease': 0 },
+    },
+    hasVolumes: true,
+    syncsAlways: true,
+    restartMs: 600,
+  },
 } as const satisfies Record<string, Profile>;

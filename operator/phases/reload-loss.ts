@@ -44,7 +44,7 @@ export async function reloadLoss(
     fresh = await reloadNode(context, store, { observed: fresh, node });
   }
   const time = { history: tools.history, nowMs: tools.nowMs() };
-  const loss = lossOf(content.inSync, fresh, time);
+  const loss = lossOf(content, fresh, time);
   return loss && { lease, content, loss: { ...loss, shard }, observed: fresh };
 }
 

@@ -21,7 +21,7 @@ export async function restartLostShards(context: Context): Promise<void> {
   const losses = findLosses(observed, { history: tools.history, nowMs });
   const dueLosses: Loss[] = [];
   for (const loss of losses) {
-    if (findings.livingShards.has(loss.shard)) continue;
+    if (loss.hasEligible || findings.livingShards.has(loss.shard)) continue;
     findings.lostShards.add(loss.shard);
     if (findings.recoveringShards.has(loss.shard)) continue;
     const verdict = decideRestart(context, loss);
@@ -87,7 +87,7 @@ async function removeLostLeader({ observed, tools, cluster, nowMs }: Context, sh
   if (lease === undefined || !parsed?.ok) return false;
   const { content } = parsed;
   if (content.leader === undefined) {
-    return lossOf(content.inSync, observed, { history: tools.history, nowMs }) !== undefined;
+    return lossOf(content, observed, { history: tools.history, nowMs })?.hasEligible === false;
   }
   const next = { ...content, leader: undefined, revision: content.revision + 1 };
   const outcome = await store.update(lease, formatShardLease(next, tools.nowMs()));
@@ -127,7 +127,7 @@ function isReplacement({ acceptance, findings, observed }: Context, node: string
 async function restartShard(context: Context, { shard }: Loss): Promise<void> {
   const { tools, findings } = context;
   const confirmed = await reloadLoss(context, shard);
-  if (confirmed === undefined || decideRestart(context, confirmed.loss) !== 'now') {
+  if (confirmed?.loss.hasEligible !== false || decideRestart(context, confirmed.loss) !== 'now') {
     return requestRecheck(findings, limits.failoverSettledMs);
   }
   const { lease, content, loss, observed } = confirmed;

@@ -4,7 +4,13 @@
  * recorded its own end. It is likely some
  * time after a pod has vanished. There is no loss while any copy may still exist.
  */
-import { endedIncarnations, type Member, memberText, sameMember } from '@r-db/proto/leases.ts';
+import {
+  endedIncarnations,
+  type Member,
+  memberText,
+  type ShardLeaseContent,
+  sameMember,
+} from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
 import { hasEnded, type ObservationHistory } from '../observation-history.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
@@ -52,6 +58,8 @@ export interface Loss {
   readonly dueMs: number;
   /** When the loss was first noticed, or the replacement pod was created. */
   readonly sinceMs: number;
+  /** Former members can still have all data. They must return to the set before anything is given up. */
+  readonly hasEligible: boolean;
 }
 
 export interface LossContext {
@@ -63,7 +71,7 @@ export function findLosses(observed: Observed, context: LossContext): Loss[] {
   const losses: Loss[] = [];
   for (const [shard, { content }] of observed.shards) {
     if (content === undefined || content.inSync.length === 0) continue;
-    const loss = lossOf(content.inSync, observed, context);
+    const loss = lossOf(content, observed, context);
     if (loss !== undefined) losses.push({ shard, ...loss });
   }
   return losses;
@@ -71,7 +79,7 @@ export function findLosses(observed: Observed, context: LossContext): Loss[] {
 
 /** Returns undefined if a member of the in-sync set may still live. */
 export function lossOf(
-  inSync: readonly Member[],
+  { inSync, eligible }: Pick<ShardLeaseContent, 'inSync' | 'eligible'>,
   observed: Observed,
   context: LossContext,
 ): Omit<Loss, 'shard'> | undefined {
@@ -80,13 +88,14 @@ export function lossOf(
     state: memberState(member, observed, context),
   }));
   const nodes = [...new Set(inSync.map(({ node }) => node))];
+  const hasEligible = eligible !== undefined;
   let latest: Omit<Loss, 'shard'> | undefined;
   for (const { member, state } of states) {
     if (state.kind === 'present') return undefined;
     const sinceMs = state.kind === 'gone' ? context.nowMs : state.sinceMs;
     const dueMs = state.kind === 'gone' ? 0 : state.sinceMs + limits.vanishedMs;
     if (latest === undefined || dueMs > latest.dueMs) {
-      latest = { node: member.node, nodes, cause: state.cause, dueMs, sinceMs };
+      latest = { node: member.node, nodes, cause: state.cause, dueMs, sinceMs, hasEligible };
     }
   }
   return latest;

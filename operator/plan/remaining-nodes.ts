@@ -24,6 +24,8 @@ export function isNamed({ shards, shardCount }: Observed, node: string): boolean
   );
 }
 
-export function nodesIn({ assignment, inSync, leader, recoverFrom }: ShardLeaseContent): string[] {
-  return [...assignment, ...[...inSync, leader, recoverFrom].flatMap((one) => one?.node ?? [])];
+export function nodesIn(content: ShardLeaseContent): string[] {
+  const { assignment, inSync, eligible = [], leader, recoverFrom } = content;
+  const members = [...inSync, ...eligible, leader, recoverFrom];
+  return [...assignment, ...members.flatMap((one) => one?.node ?? [])];
 }

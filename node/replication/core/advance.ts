@@ -18,6 +18,7 @@ import {
 } from './campaign.ts';
 import { publish } from './control-block.ts';
 import { emit, type Intent, type State } from './core-state.ts';
+import { proposeReinstatement, recordEligible } from './eligible.ts';
 import { proposeAbdication } from './failing-disk.ts';
 import {
   beginRequestedHandOver,
@@ -113,6 +114,7 @@ function applyPlannedRules(state: State): void {
 function chooseEdit(state: State): Intent | undefined {
   return (
     proposeRelease(state) ??
+    proposeReinstatement(state) ??
     proposeNextGeneration(state) ??
     proposeFreeLease(state) ??
     proposeCampaign(state) ??
@@ -163,7 +165,8 @@ function sendLeaseRequest(state: State, intent: Intent | undefined): void {
     return;
   }
   state.attempt = intent.edit;
-  const write = tracker.write(intent.base, recordSplit(state, intent), intent.dueMs);
+  const edit = recordEligible(state, intent.base, recordSplit(state, intent));
+  const write = tracker.write(intent.base, edit, intent.dueMs);
   // This edit can end the leadership or enlarge the in-sync set. The leader limits its reads and
   // writes before it sends the edit.
   if (state.leadership !== undefined) publish(state);

@@ -36,8 +36,8 @@ export function endAlone({ log }: State, { epoch }: Leadership): void {
 function isWithoutOthers(state: State, leadership: Leadership): boolean {
   const { self, hasVolume } = state.options;
   if (hasVolume || state.needsEntries) return false;
-  const { maximal, minimal } = inSyncSets(state);
-  if (maximal.size !== 1 || !minimal.has(self)) return false;
+  const { maximal, minimal, eligible } = inSyncSets(state);
+  if (maximal.size !== 1 || !minimal.has(self) || eligible.size > 0) return false;
   if (leadership.handOver !== undefined || leadership.split !== undefined) return false;
   const node = nodeOf(self);
   return state.tracker.lastKnown?.assignment.every((one) => one === node) ?? false;

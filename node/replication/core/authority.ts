@@ -8,14 +8,14 @@
  * - The next epoch can begin before its Lease arrives here. A follower follows a node that can have
  *   won it, but gives up nothing for it. It believes no later epoch: the Lease will arrive, and the
  *   leader sends the message again.
- * - A replica never drops a copy in the in-sync set because of a message. The leader first removes
- *   the replica from the set.
+ * - A replica never drops its copy because of a message while it is a member or eligible. The leader
+ *   first removes it from the Lease.
  */
 
 import { holdsCopy, type State } from './core-state.ts';
 import { type Epoch, type Incarnation, nextEpoch, nodeOf } from './identity.ts';
 import type { Input } from './inputs-and-effects.ts';
-import type { CurrentLease, ShardLease } from './lease.ts';
+import { type CurrentLease, listHolders, type ShardLease } from './lease.ts';
 import { continuesLoadedLog, isLogUnconfirmed } from './stored-copy.ts';
 
 export type Verdict = 'follow' | 'ignore' | { readonly lie: string };
@@ -44,7 +44,7 @@ export function judgeLeader(
   if (!isNamed && !mayHaveWon(lease, from)) return 'ignore';
   if (!isNamed && following?.epoch === epoch && following.leader !== from) return 'ignore';
   if (body.kind === 'snapshot-begin') {
-    return isNamed && !lease.inSync.includes(options.self) ? 'follow' : 'ignore';
+    return isNamed && !listHolders(lease).includes(options.self) ? 'follow' : 'ignore';
   }
   // The old generation's copy must be dropped before this replica accepts entries of a new one.
   if (body.kind !== 'entries' || !holdsCopy(state, message.generation)) return 'follow';

@@ -13,10 +13,10 @@ import {
   promiseMs,
   type State,
 } from './core-state.ts';
-import { type Incarnation, nextEpoch, nodeOf } from './identity.ts';
+import { nextEpoch, nodeOf } from './identity.ts';
 import { type CurrentLease, isFree } from './lease.ts';
 import { limits } from './limits.ts';
-import { hasProcessEnded } from './membership.ts';
+import { hasProcessEnded, mayBeRunning } from './membership.ts';
 import { campaignDelayMs } from './processor-stalls.ts';
 import { isReplicaExpected } from './staying.ts';
 
@@ -198,7 +198,3 @@ function campaignRank(state: State, lease: CurrentLease): number {
   const place = order.indexOf(nodeOf(self));
   return place < 0 ? order.length : place;
 }
-
-/** False only if the member has certainly ended. A member that never connected can be running. */
-const mayBeRunning = (state: State, member: Incarnation): boolean =>
-  state.peers.get(nodeOf(member))?.state !== 'down' && !hasProcessEnded(state, member);

@@ -110,7 +110,7 @@ export interface Leadership {
   split: { readonly giveUpAtMs: number; readonly isAppended: boolean } | undefined;
   /** The earliest time of the next attempt to split. */
   splitNotBeforeMs: number;
-  /** A replica that first must join the in-sync set of the planned child. */
+  /** The next member of the in-sync set. It first must join the set of the planned child. */
   joining: Incarnation | undefined;
   handOverRequest: HandOverRequest | undefined;
   /**
@@ -258,6 +258,8 @@ export interface CampaignRead {
 export interface InSyncSets {
   readonly maximal: ReadonlySet<Incarnation>;
   readonly minimal: ReadonlySet<Incarnation>;
+  /** All that the Lease can list as eligible replicas. */
+  readonly eligible: ReadonlySet<Incarnation>;
   readonly mayNameOtherLeader: boolean;
 }
 

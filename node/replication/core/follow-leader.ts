@@ -24,7 +24,7 @@ import { unknownFreshness } from './freshness.ts';
 import type { Epoch, Incarnation } from './identity.ts';
 import type { Input } from './inputs-and-effects.ts';
 import { stepDown } from './leadership-changes.ts';
-import type { CurrentLease } from './lease.ts';
+import { type CurrentLease, listHolders } from './lease.ts';
 import { type LogEntry, start } from './position.ts';
 import type { MessageBody } from './replica-messages.ts';
 import { handleAcknowledgement } from './replicate.ts';
@@ -90,7 +90,7 @@ export function handleMessage(state: State, received: MessageInput): void {
 function reportMissingCopy(state: State, lease: CurrentLease, { from, message }: MessageInput) {
   const { self } = state.options;
   if (lease.firstSlot === undefined || state.data.kind !== 'absent') return false;
-  if (!lease.inSync.includes(self)) return false;
+  if (!listHolders(lease).includes(self)) return false;
   const body = { kind: 'acknowledgement', incarnation: self, held: start, applied: start } as const;
   send(state, from, message, { ...body, problem: 'gap' });
   return true;

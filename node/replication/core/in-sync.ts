@@ -19,7 +19,8 @@ export function inSyncSets(state: State): InSyncSets {
     const edits = tracker.possibleEdits;
     const mayNameOtherLeader = edits.some(({ leader }) => leader !== options.self);
     const sets = setsOf(tracker.lastKnown?.inSync ?? [], edits);
-    state.sets = { ...sets, mayNameOtherLeader, changes };
+    const eligible = new Set([tracker.lastKnown, ...edits].flatMap((one) => one?.eligible ?? []));
+    state.sets = { ...sets, eligible, mayNameOtherLeader, changes };
   }
   return state.sets;
 }
@@ -63,7 +64,17 @@ export function enoughInSync(state: State): boolean {
   let count = minimal.size;
   if (isBroken(state, 'minimum-of-maximal')) count = maximal.size;
   if (isBroken(state, 'minimum-of-confirmed')) count = state.tracker.lastKnown?.inSync.length ?? 0;
-  return count >= minInSync(state);
+  return count >= minInSync(state) && !mustWaitForEligible(state);
+}
+
+/** An eligible replica must not miss a commit, so the leader removes it first (rule: commit-past-eligible). */
+export const mustWaitForEligible = (state: State): boolean =>
+  inSyncSets(state).eligible.size > 0 && !isBroken(state, 'commit-past-eligible');
+
+/** Whether the Lease can count on the copy of this replica. */
+export function mayBeHolder(state: State, one: Incarnation): boolean {
+  const { maximal, eligible } = inSyncSets(state);
+  return maximal.has(one) || eligible.has(one);
 }
 
 /**

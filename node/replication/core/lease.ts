@@ -15,6 +15,8 @@ export interface ShardLease {
   readonly generation: Generation;
   readonly leader: Incarnation | undefined;
   readonly inSync: readonly Incarnation[];
+  /** Former members that still hold every committed write (eligible.ts). Never empty. */
+  readonly eligible?: readonly Incarnation[] | undefined;
   /** The names of nodes, preferred leader first. */
   readonly assignment: readonly string[];
   /** The first slot of a shard that was split off from another one. */
@@ -47,6 +49,8 @@ export type Cause =
   | 'Restart'
   /** All members are gone, and this node continues with the copy on its volume. */
   | 'Recovery'
+  /** All members are gone, and the eligible replicas return to the set. */
+  | 'Reinstate'
   | 'Shrink'
   | 'Grow'
   | 'HandOver'
@@ -64,6 +68,8 @@ export interface LeaseEdit {
   readonly generation: Generation;
   readonly leader: Incarnation | undefined;
   readonly inSync: readonly Incarnation[];
+  /** `recordEligible` adds these. Without them, the edit removes all eligible replicas. */
+  readonly eligible?: readonly Incarnation[];
   /** The shard is still planned. Without this, the edit removes the parent from the Lease. */
   readonly parent?: number | undefined;
   /** Only in the edit that removes the parent. */
@@ -75,6 +81,10 @@ export function noEdit(lease: CurrentLease): LeaseEdit {
   const { epoch, generation, leader, inSync } = lease;
   return { cause: 'Settle', epoch, generation, leader, inSync };
 }
+
+/** The incarnations that must keep their copies: the members and the eligible replicas. */
+export const listHolders = ({ inSync, eligible }: ShardLease): readonly Incarnation[] =>
+  eligible === undefined ? inSync : [...inSync, ...eligible];
 
 /**
  * Whether a Lease is free: nobody leads, and no incarnation holds data that an empty start would

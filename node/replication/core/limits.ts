@@ -65,6 +65,11 @@ export const limits = {
    */
   isolationPromises: 4,
   /**
+   * A set with fewer running members lists its former ones as eligible. More: a new leader can't serve reads
+   * after the loss of one host, if writes need three copies. Fewer: the end of one process loses data.
+   */
+  membersWithoutEligible: 2,
+  /**
    * How long a leader stays after its disk has failed. Shorter: it chooses a member whose disk hangs since the
    * same write, because nodes check their disks only every 500 ms. Longer: writes wait longer for a good disk.
    */

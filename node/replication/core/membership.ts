@@ -8,12 +8,14 @@
  */
 
 import { type Intent, isBroken, type Leadership, promiseMs, type State } from './core-state.ts';
+import { chooseEligible } from './eligible.ts';
 import { type Incarnation, nodeOf } from './identity.ts';
 import { inSyncSets } from './in-sync.ts';
 import type { CurrentLease } from './lease.ts';
 import { limits } from './limits.ts';
 import { mayGrow } from './split.ts';
 
+/** Removes members from the set, and eligible replicas that are of no use any more. */
 export function proposeRemoval(state: State): Intent | undefined {
   const led = ledLease(state);
   if (led === undefined) return undefined;
@@ -32,9 +34,12 @@ export function proposeRemoval(state: State): Intent | undefined {
         (one) => one === self || !isSilent(state, leadership, one, isolatedAfterMs(state)),
       )
     : responsive;
-  if (inSync.length === lease.inSync.length) return undefined;
-  const { epoch, generation, leader } = lease;
-  return { base: lease, edit: { cause: 'Shrink', epoch, generation, leader, inSync } };
+  const { epoch, generation, leader, eligible = [] } = lease;
+  const edit = { cause: 'Shrink', epoch, generation, leader, inSync } as const;
+  const isUnchanged =
+    inSync.length === lease.inSync.length &&
+    chooseEligible(state, lease, edit).length === eligible.length;
+  return isUnchanged ? undefined : { base: lease, edit };
 }
 
 export function proposeAddition(state: State): Intent | undefined {
@@ -51,12 +56,9 @@ export function proposeAddition(state: State): Intent | undefined {
     ? [...maximal].find((one) => !lease.inSync.includes(one))
     : undefined;
   const added = again ?? joining;
-  leadership.joining = undefined;
-  if (added === undefined) return undefined;
-  if (!mayGrow(state, leadership, added)) {
-    leadership.joining = added;
-    return undefined;
-  }
+  // A planned shard must keep the new member even if this request can't be sent yet.
+  leadership.joining = added;
+  if (added === undefined || !mayGrow(state, leadership, added)) return undefined;
   const { epoch, generation, leader } = lease;
   const inSync = [...lease.inSync, added];
   return { base: lease, edit: { cause: 'Grow', epoch, generation, leader, inSync } };
@@ -128,6 +130,10 @@ export function hasProcessEnded({ peers }: State, member: Incarnation): boolean 
   const peer = peers.get(nodeOf(member));
   return peer !== undefined && (peer.incarnation !== member || peer.state === 'refused');
 }
+
+/** False if the member has ended, or has lost its connection. One that never connected can be running. */
+export const mayBeRunning = (state: State, member: Incarnation): boolean =>
+  state.peers.get(nodeOf(member))?.state !== 'down' && !hasProcessEnded(state, member);
 
 const isSilent = (
   state: State,

@@ -4,8 +4,8 @@
  *
  * One batch is in flight at a time. It commits when every member of `maximal` has acknowledged it
  * in this epoch, and when enough copies are certainly in sync. Until then the leader keeps it and
- * never drops it. A new leader first replicates inherited entries to all of `maximal`. They commit
- * regardless of `minInSyncReplicas`.
+ * never drops it. A new leader first replicates inherited entries to all of `maximal`. They and splits
+ * commit regardless of `minInSyncReplicas`. Nothing commits while the Lease can list eligible replicas.
  */
 
 import { assert } from './assert.ts';
@@ -21,7 +21,13 @@ import {
   type Target,
 } from './core-state.ts';
 import { type Incarnation, nodeOf } from './identity.ts';
-import { commitSet, enoughInSync, inSyncSets } from './in-sync.ts';
+import {
+  commitSet,
+  enoughInSync,
+  inSyncSets,
+  mayBeHolder,
+  mustWaitForEligible,
+} from './in-sync.ts';
 import type { Input } from './inputs-and-effects.ts';
 import { limits } from './limits.ts';
 import { type LogEntry, samePosition } from './position.ts';
@@ -147,7 +153,10 @@ export function commitPending(state: State): void {
   const { sequence } = log.last;
   const own = sequence > leadership.inheritedTo;
   if (!isHeldByAll(state, leadership, sequence)) return;
-  if (own && !enoughInSync(state) && !isBroken(state, 'minimum-at-start-only')) return;
+  // Nobody joins while a split is pending, so it would wait for a second member forever.
+  const needsMinimum = own && leadership.split?.isAppended !== true;
+  if (needsMinimum && !enoughInSync(state) && !isBroken(state, 'minimum-at-start-only')) return;
+  if (mustWaitForEligible(state)) return;
   const isNeeded =
     state.needsEntries || leadership.targets.some(({ progress }) => !progress.isMember);
   const entries = log.apply(sequence, isNeeded);
@@ -255,7 +264,7 @@ export function replicateEntries(state: State): void {
     // Cuts and entries have separate timers, because a cut is large and entries come with every
     // batch.
     if (nowMs >= (progress.snapshot?.resendAtMs ?? (reached ? Number.POSITIVE_INFINITY : nowMs))) {
-      sendSnapshot(state, { to, progress, leadership, member: inSyncSets(state).maximal.has(to) });
+      sendSnapshot(state, { to, progress, leadership, member: mayBeHolder(state, to) });
     }
     if (!reached || (nowMs < progress.resendAtMs && !hasUnsentEntries(state, progress))) continue;
     progress.resendAtMs = nextResendAtMs(state, progress);
@@ -343,10 +352,11 @@ export function updateTargets(state: State): void {
   leadership.targets = state.hasSlots ? targets : [];
 }
 
-/** The nodes of the assignment, and all that can be in the in-sync set. */
+/** The nodes of the assignment, and all that can be members or eligible. */
 function chooseTargets(state: State, leadership: Leadership): Set<Incarnation> {
   const { tracker, options, peers, nowMs } = state;
-  const targets = new Set(inSyncSets(state).maximal);
+  const { maximal, eligible } = inSyncSets(state);
+  const targets = maximal.union(eligible);
   for (const node of tracker.lastKnown?.assignment ?? []) {
     const peer = peers.get(node);
     if (peer !== undefined) targets.add(peer.incarnation);

@@ -10,6 +10,7 @@ export const breakableRules = {
   'shrink-early': 'a removal counts only once it is resolved, for commits and for promises',
   'shrink-early-commit': 'a removal counts for commits only once it is resolved',
   'shrink-early-promise': 'a removal counts for promises only once it is resolved',
+  'commit-past-eligible': 'nothing commits while the Lease can list an eligible replica',
   'grow-late': 'an addition counts before its compare-and-set is sent',
   'grow-late-commit': 'an addition is needed for commits before its compare-and-set is sent',
   'grow-late-promise': 'an addition is needed for promises before its compare-and-set is sent',

@@ -22,7 +22,8 @@
  *
  * `volume=yes` makes a core that stores its copy. `> copy-found demo-0/a@1` describes the copy on its
  * volume, and `> data-loaded` answers that it was loaded, with `1.4 1.5=x` if it follows. `> stored` answers `store`. `> disk fails` and
- * `> disk works` describe the disk. In a Lease, `recover=demo-0/a` names the stored copy that continues.
+ * `> disk works` describe the disk. In a Lease, `recover=demo-0/a` names the stored copy that continues,
+ * and `eligible=demo-1/b` the eligible replicas.
  *
  * Some lines call a method of the core, and the next line shows the result. `> ask e1 g1 demo-1/b
  * 1500` asks for a promise until 1500. `> fresh g1 7 1200` passes a commit index and a mark from a
@@ -272,6 +273,7 @@ class ScriptRun {
     const { cause: _, parent, ...edited } = write.edit;
     this.#last = {
       ...write.base,
+      eligible: undefined,
       ...edited,
       ...(parent === undefined ? { parent } : {}),
       recoverFrom: undefined,
@@ -349,6 +351,7 @@ function leaseOf(words: string[]): ShardLease {
     leader: leader === '-' ? undefined : incarnation(leader),
     inSync: members(given.get('set')),
     assignment: names(given.get('nodes')),
+    ...(given.has('eligible') ? { eligible: members(given.get('eligible')) } : {}),
     ...(given.has('first') ? { firstSlot: Number(given.get('first')) } : {}),
     ...(given.has('parent') ? { parent: Number(given.get('parent')) } : {}),
     ...(given.has('recover') ? { recoverFrom: incarnation(given.get('recover') ?? '') } : {}),
@@ -415,9 +418,10 @@ function effectText(effect: Effect): string {
 
 function editText(edit: LeaseEdit): string {
   const { cause, epoch, generation, leader, inSync, parent, splitEpoch } = edit;
+  const eligible = edit.eligible === undefined ? '' : ` eligible=${list(edit.eligible)}`;
   const planned = parent === undefined ? '' : ` parent=${parent}`;
   const split = splitEpoch === undefined ? '' : ` split=e${splitEpoch}`;
-  return `${cause} e${epoch} g${generation} leader=${leader ?? '-'} set=${list(inSync)}${planned}${split}`;
+  return `${cause} e${epoch} g${generation} leader=${leader ?? '-'} set=${list(inSync)}${eligible}${planned}${split}`;
 }
 
 function servingText(serving: CoreServing): string {

@@ -2,6 +2,7 @@
 
 import { type Data, emit, type Intent, isBroken, type State } from './core-state.ts';
 import { type Generation, nodeOf } from './identity.ts';
+import { listHolders } from './lease.ts';
 import { canStoredCopyFollow, hasUnusedLoadedCopy, mustKeepUnloadedCopy } from './stored-copy.ts';
 
 /**
@@ -82,5 +83,5 @@ function isCopyNeeded(
   const mayLead = state.tracker.possibleEdits.some(
     (edit) => edit.generation === generation && edit.inSync.includes(self),
   );
-  return mayLead || (generation === lease.generation && lease.inSync.includes(self));
+  return mayLead || (generation === lease.generation && listHolders(lease).includes(self));
 }

@@ -128,7 +128,7 @@ import {
 import { handleInput } from './handle-input.ts';
 import type { Freshness, Refused } from './heartbeats.ts';
 import { type Epoch, epoch, type Generation, type Incarnation } from './identity.ts';
-import { inSyncSets } from './in-sync.ts';
+import { inSyncSets, setsOf } from './in-sync.ts';
 import type { CoreServing, Effect, Input } from './inputs-and-effects.ts';
 import type { Cause } from './lease.ts';
 import { LogMemory } from './log-memory.ts';
@@ -174,7 +174,7 @@ export class ShardCore {
       promisesChanged: false,
       rulesDueMs: Number.POSITIVE_INFINITY,
       campaignPlan: undefined,
-      sets: { maximal: new Set(), minimal: new Set(), mayNameOtherLeader: false, changes: -1 },
+      sets: { ...setsOf([], []), eligible: new Set(), mayNameOtherLeader: false, changes: -1 },
       totalLoss: options.totalLoss,
       needsEntries: false,
       minInSync: options.replication.minInSync,

@@ -71,7 +71,7 @@ export function proposeRelease(state: State): Intent | undefined {
   // Another node is expected, and can get the data.
   if (keepsData(state) || isReplicaExpected(state)) return undefined;
   const onlyCopy = lease.inSync.length === 1 && lease.inSync[0] === state.options.self;
-  if (!onlyCopy) return undefined;
+  if (!onlyCopy || lease.eligible !== undefined) return undefined;
   const generation = nextGeneration(lease.generation);
   const { epoch } = lease;
   return {

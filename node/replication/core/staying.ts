@@ -5,6 +5,7 @@
 
 import type { State } from './core-state.ts';
 import { type Incarnation, nodeOf } from './identity.ts';
+import { listHolders } from './lease.ts';
 import { limits } from './limits.ts';
 import { hasProcessEnded } from './membership.ts';
 import { isConnected } from './replicate.ts';
@@ -59,7 +60,7 @@ export const mayHaveJoinedSet = ({
   tracker.lost === undefined;
 
 /**
- * Whether this replica must not end yet: it is in the in-sync set, and not all others shut down.
+ * Whether this replica must not end yet: it is a member or eligible, and not all others shut down.
  */
 export function mustStay(state: State): boolean {
   // The data of a planned shard is in its parent.
@@ -68,7 +69,8 @@ export function mustStay(state: State): boolean {
   if (isSuccessorAwaited(state)) return true;
   const { tracker, options, leaving } = state;
   const { self } = options;
-  if (tracker.lastKnown?.inSync.includes(self) !== true) return mayHaveJoinedSet(state);
+  const lease = tracker.lastKnown;
+  if (lease === undefined || !listHolders(lease).includes(self)) return mayHaveJoinedSet(state);
   // The leader was asked to remove this replica (`leave`). It counts until the Lease no longer
   // lists it.
   const others = (tracker.current?.inSync ?? []).filter(

@@ -1,5 +1,6 @@
 /**
- * Total loss: every member of the in-sync set is certainly gone (rule: loss-assumed).
+ * Total loss: every member of the in-sync set is certainly gone, and no replica is eligible
+ * (rule: loss-assumed).
  *
  * This incarnation is certain only about earlier containers of its own pod. It never claims their
  * data, except a copy on its own volume (stored-copy.ts). Under `Reset` it starts the next generation
@@ -8,6 +9,7 @@
  */
 
 import { assignmentRank, emitEvent, type Intent, type State } from './core-state.ts';
+import { haveMembersEnded } from './eligible.ts';
 import { nextEpoch, nextGeneration } from './identity.ts';
 import { type CurrentLease, noEdit } from './lease.ts';
 import { hasSplit } from './split.ts';
@@ -70,5 +72,5 @@ export function reportRecordedLoss(state: State): void {
 }
 
 export function isLost(state: State, lease: CurrentLease): boolean {
-  return lease.inSync.length > 0 && lease.inSync.every((member) => state.options.gone.has(member));
+  return haveMembersEnded(state, lease) && lease.eligible === undefined;
 }

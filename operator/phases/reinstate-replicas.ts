@@ -1,0 +1,40 @@
+/**
+ * If the whole in-sync set of a shard has ended, its eligible replicas become members again, and one of
+ * them takes over (rule: last-member-trusted). A restarted container is usually faster than the operator.
+ */
+import { reinstateEligible } from '@r-db/proto/leases.ts';
+import { limits } from '../limits.ts';
+import { eachBounded } from '../object-api.ts';
+import { findLosses, type Loss } from '../plan/lost-shards.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { reloadLoss, writeShard } from './reload-loss.ts';
+import { decideRestart } from './restart-lost-shards.ts';
+
+export async function reinstateReplicas(context: Context): Promise<void> {
+  const { observed, findings, tools, nowMs } = context;
+  const losses = findLosses(observed, { history: tools.history, nowMs }).filter(
+    ({ shard, hasEligible }) => hasEligible && !findings.livingShards.has(shard),
+  );
+  await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
+    const verdict = decideReinstatement(context, loss);
+    if (verdict === 'now') return await reinstateShard(context, loss.shard);
+    findings.lostShards.add(loss.shard);
+    if (verdict === 'held') findings.heldShards.add(loss.shard);
+    else requestRecheck(findings, loss.dueMs - nowMs);
+  });
+}
+
+/**
+ * No data is given up, so a certain end needs no acceptance. But the process of a vanished pod can still
+ * serve reads, because it needs no promises of eligible replicas.
+ */
+const decideReinstatement = (context: Context, loss: Loss): 'now' | 'later' | 'held' =>
+  loss.cause === 'PodVanished' ? decideRestart(context, loss) : 'now';
+
+async function reinstateShard(context: Context, shard: number): Promise<void> {
+  requestRecheck(context.findings, limits.failoverSettledMs);
+  const confirmed = await reloadLoss(context, shard);
+  if (!confirmed?.loss.hasEligible) return;
+  if (decideReinstatement(context, confirmed.loss) !== 'now') return;
+  await writeShard(context, confirmed.lease, reinstateEligible(confirmed.content));
+}
