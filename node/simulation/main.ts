@@ -6,7 +6,7 @@ import { costsText, measureCosts } from './lease-costs.ts';
 import { type ProfileName, profiles } from './profiles.ts';
 import { simulate } from './simulate.ts';
 
-const usage = `npm run simulate -- [--seeds N] [--from S] [--profile NAME] [--trace]
+const usage = `npm run simulate -- [--seeds N] [--from S] [--profile NAME] [--min-in-sync N] [--trace]
 npm run simulate -- --break RULE   breaks a rule, and returns 1 if the simulation finds it
 npm run simulate -- --break all    a table of all rules
 npm run simulate -- --list-rules
@@ -17,6 +17,7 @@ const options = {
   seeds: { type: 'string', default: '200' },
   from: { type: 'string', default: '1' },
   profile: { type: 'string' },
+  'min-in-sync': { type: 'string' },
   break: { type: 'string' },
   'list-rules': { type: 'boolean', default: false },
   costs: { type: 'boolean', default: false },
@@ -25,6 +26,7 @@ const options = {
 } as const;
 
 const values = read();
+const minInSync = values['min-in-sync'] === undefined ? undefined : Number(values['min-in-sync']);
 
 process.exitCode = await main();
 
@@ -62,6 +64,14 @@ async function main(): Promise<number> {
     console.error(`there is no profile "${values.profile}": ${Object.keys(profiles).join(', ')}`);
     return 2;
   }
+  if (minInSync !== undefined && !(Number.isSafeInteger(minInSync) && minInSync >= 1)) {
+    console.error('--min-in-sync must be a whole number of at least 1');
+    return 2;
+  }
+  if (minInSync !== undefined && values.break !== undefined) {
+    console.error('--break needs the minimum of its profile: omit --min-in-sync');
+    return 2;
+  }
   const profile = values.profile as ProfileName | undefined;
   const broken = values.break;
   if (broken === 'all') return huntAll({ seeds, from });
@@ -82,7 +92,7 @@ async function runSeeds(options: {
   const start = process.cpuUsage();
   const counts = { operations: 0, lost: 0, epochs: 0 };
   for (let seed = from; seed < from + seeds; seed++) {
-    const result = await simulate({ seed, profile, traced: values.trace });
+    const result = await simulate({ seed, profile, minInSync, traced: values.trace });
     counts.operations += result.operations;
     counts.lost += result.lost;
     counts.epochs += result.epochs;
@@ -115,12 +125,13 @@ async function show(given: {
   readonly broken?: BreakableRule;
 }): Promise<void> {
   const { seed, profile, seeds, broken } = given;
-  const { trace, violation } = await simulate({ seed, broken, profile, traced: true });
+  const { trace, violation } = await simulate({ seed, broken, profile, minInSync, traced: true });
   console.log((values.trace ? trace : trace.slice(-40)).join('\n'));
   console.log(`seed ${seed} (${profile}), ${seeds} seeds: ${violation?.message}`);
   const rule = broken === undefined ? '' : ` --break ${broken}`;
+  const minimum = minInSync === undefined ? '' : ` --min-in-sync ${minInSync}`;
   console.log(
-    `again: npm run simulate -- --seeds 1 --from ${seed}${rule} --profile ${profile} --trace`,
+    `again: npm run simulate -- --seeds 1 --from ${seed}${rule} --profile ${profile}${minimum} --trace`,
   );
 }
 

@@ -348,16 +348,13 @@ export const profiles = {
     reads: 0.1,
   },
   /**
-   * Every write needs both copies, and a leader doesn't wait for others to take over. Followers are
+   * Every write needs all copies, and a leader doesn't wait for others to take over. Followers are
    * silent until they are removed. Then they acknowledge entries before the leader knows that they
    * were removed.
    */
   removals: {
     ...aimed,
-    nodes: 2,
-    replicationFactor: 2,
-    assigned: [2],
-    minInSync: 2,
+    minInSync: 3,
     faults: { pause: 0.1, cut: 0.03, heal: 0.06, crash: 0.02 },
     lost: 0.3,
     late: 0.3,

@@ -8,6 +8,7 @@ import { describe, it } from 'mocha';
 import type { BreakableRule } from '../replication/core/rules.ts';
 import { rules } from './broken.ts';
 import { hunt } from './hunt.ts';
+import { type ProfileName, profiles } from './profiles.ts';
 import { simulate } from './simulate.ts';
 
 const seeds = randomRuns(100);
@@ -49,6 +50,15 @@ describe('simulation of clusters', function () {
     expect(seen.epochs).to.be.above(2 * seeds);
   });
 
+  it('keeps every guarantee in every profile if writes need two copies', async () => {
+    for (const profile of Object.keys(profiles) as ProfileName[]) {
+      for (let seed = 1; seed <= randomRuns(4); seed++) {
+        const { violation } = await simulate({ seed, profile, minInSync: 2 });
+        expect(violation, `seed ${seed} (${profile}), --min-in-sync 2`).to.equal(undefined);
+      }
+    }
+  });
+
   it('repeats a run exactly for the same seed', async () => {
     const first = await simulate({ seed: 7, traced: true });
     const second = await simulate({ seed: 7, traced: true });
@@ -58,6 +68,11 @@ describe('simulation of clusters', function () {
 
   it('continues with a restored volume that has every write', async () => {
     const { violation } = await simulate({ seed: 4999, profile: 'volume-losses' });
+    expect(violation).to.equal(undefined);
+  });
+
+  it('gives a new shard the member that joins its parent during the split', async () => {
+    const { violation } = await simulate({ seed: 205, profile: 'split-minimum' });
     expect(violation).to.equal(undefined);
   });
 

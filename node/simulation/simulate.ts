@@ -20,6 +20,8 @@ export interface RunOptions {
   readonly seed: number;
   readonly profile?: ProfileName | undefined;
   readonly broken?: BreakableRule | undefined;
+  /** Replaces the minimum of the profile, as far as its smallest assignment allows. */
+  readonly minInSync?: number | undefined;
   readonly traced?: boolean;
 }
 
@@ -59,7 +61,12 @@ export async function simulate({
   const note = (line: () => string) => {
     if (traced) trace.push(`${clock.nowMs.toFixed(2).padStart(10)} ${line()}`);
   };
-  const run = new Run({ clock, random, broken, note }, profiles[name]);
+  const profile: Profile = profiles[name];
+  const minInSync =
+    given.minInSync === undefined
+      ? profile.minInSync
+      : Math.min(given.minInSync, ...profile.assigned);
+  const run = new Run({ clock, random, broken, note }, { ...profile, minInSync });
   await run.run();
   const { cluster, clients } = run;
   return {
