@@ -166,6 +166,10 @@ export interface Findings {
   readonly recoveringShards: Set<number>;
   /** The lost shards whose Leases name the stored copy that continues. */
   readonly chosenCopies: Set<number>;
+  /** Shards without a living member whose eligible replicas have answered. They need no stored copy. */
+  readonly answeringEligible: Set<number>;
+  /** The held shards that continue with their eligible replicas. */
+  readonly heldEligible: Set<number>;
   /** The node whose stored copy continues if a person accepts the loss, by held shard. */
   readonly heldCopies: Map<number, string>;
   /** Nodes that have not read their volumes, although held shards may continue with these. */
@@ -213,6 +217,8 @@ export function newFindings(): Findings {
     heldShards: new Set(),
     recoveringShards: new Set(),
     chosenCopies: new Set(),
+    answeringEligible: new Set(),
+    heldEligible: new Set(),
     heldCopies: new Map(),
     missingVolumes: new Set(),
     outdatedShards: new Set(),

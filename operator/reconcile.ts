@@ -6,7 +6,7 @@
  * run at any time, and continues where an interrupted one stopped.
  *
  * The phases run in this order: `provisionObjects`, `checkLeases`, `updateRunningNodes`,
- * `carryOutRequests`, `updateAssignments`, `reinstateReplicas`, `recoverShards`, `restartLostShards`,
+ * `carryOutRequests`, `updateAssignments`, `recoverShards`, `reinstateReplicas`, `restartLostShards`,
  * `recreateLeases`, `replaceNextPod`, `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`,
  * `runBackups`, `runImports`, `reportStatus`. With `spec.hibernate`, only `hibernate` and the last
  * three run.
@@ -178,8 +178,8 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await updateRunningNodes(context);
     await carryOutRequests(context);
     await updateAssignments(context);
-    await reinstateReplicas(context);
     await recoverShards(context);
+    await reinstateReplicas(context);
     await restartLostShards(context);
     await recreateLeases(context);
     await replaceNextPod(context);
@@ -209,8 +209,8 @@ async function recoverDespiteSpec(context: Context): Promise<void> {
   if (findings.outdatedShards.size > 0) return;
   // The mistake must not give up the writes of a missing volume.
   const holding: Context = { ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } };
-  await reinstateReplicas(holding);
   if (observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) await recoverShards(holding);
+  await reinstateReplicas(holding);
 }
 
 /** For a paused cluster: finds out what the operator would do, and changes nothing. */

@@ -169,6 +169,12 @@ export function formatShardLease(content: ShardLeaseContent, nowMs: number): Lea
   return write;
 }
 
+/** The incarnations whose copies the shard counts on: the members and the eligible replicas. */
+export const listHolders = ({
+  inSync,
+  eligible = [],
+}: Pick<ShardLeaseContent, 'inSync' | 'eligible'>): Member[] => [...inSync, ...eligible];
+
 /**
  * Returns the next content of a Lease whose members have all certainly ended: the eligible replicas are
  * members again, and can campaign. The ended members stay, because their volumes can be needed.

@@ -14,6 +14,7 @@ import type { LeaseEvent, LeaseStore, LeaseWatch } from '@r-db/leases/lease-stor
 import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import {
   leaseSelector,
+  listHolders,
   parseShardLease,
   type ShardLeaseContent,
   shardOfLeaseName,
@@ -336,7 +337,7 @@ export class Agent implements AsyncDisposable {
     const known = this.#leases.get(shard);
     if (known !== undefined && !isLaterLease(content, known)) return;
     this.#leases.set(shard, content);
-    for (const member of content.inSync) this.#nodes.lookUpMember(member);
+    for (const member of listHolders(content)) this.#nodes.lookUpMember(member);
     this.#scheduleTopology();
   }
 
@@ -375,9 +376,9 @@ export class Agent implements AsyncDisposable {
 
   #updateTopology(): void {
     const { identity, shards } = this.#options;
-    const named = [...this.#leases.values()].flatMap(({ assignment, inSync }) => [
-      ...assignment,
-      ...inSync.map(({ node }) => node),
+    const named = [...this.#leases.values()].flatMap((lease) => [
+      ...lease.assignment,
+      ...listHolders(lease).map(({ node }) => node),
     ]);
     this.#nodes.setNamed(new Set(named));
     const derived = deriveTopology({

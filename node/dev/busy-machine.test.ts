@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { keyToShard } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { Cluster, Redis } from 'ioredis';
-import { after, before, describe, it } from 'mocha';
+import { after, afterEach, before, beforeEach, describe, it } from 'mocha';
 import { localhost } from './cluster-ports.ts';
 import { freePorts } from './free-ports.ts';
 import { type LocalCluster, startLocalCluster } from './local-cluster.ts';
@@ -58,25 +58,53 @@ describe('a local cluster on a busy machine', function () {
     expect(new Set(testKeys.map((key) => keyToShard(key, shardCount))).size).to.equal(shardCount);
   });
 
-  it('keeps all data when two nodes get no processor time, and then the third one dies', async () => {
-    const [last, ...others] = cluster.nodes;
+  describe('when two nodes get no processor time', () => {
     const deadline = { timeoutMs: 20_000 };
-    await cluster.until((shards) => shards.every(({ inSync }) => inSync.length === 3), deadline);
-    for (const node of others) node.signal('SIGSTOP');
-    try {
-      await cluster.until((shards) => shards.every(({ inSync }) => inSync.length === 1), deadline);
-      last?.signal('SIGKILL');
-      await cluster.until((shards) => shards.every(({ leader }) => !leader), deadline);
-    } finally {
-      for (const node of others) node.signal('SIGCONT');
+    const waitForSets = (members: number) =>
+      cluster.until(
+        (shards) => shards.every(({ leader, inSync }) => leader && inSync.length === members),
+        deadline,
+      );
+    const signalOthers = (signal: NodeJS.Signals) => {
+      for (const node of cluster.nodes.slice(1)) node.signal(signal);
+    };
+    async function askFirstNode<T>(port: 'any' | 'resp', ask: (redis: Redis) => Promise<T>) {
+      const redis = new Redis({ host: localhost, port: cluster.ports[0]?.[port] ?? 0 });
+      return await ask(redis).finally(() => redis.disconnect());
     }
-    await cluster.until(
-      (shards) => shards.every(({ leader, inSync }) => leader && inSync.length === 3),
-      deadline,
-    );
-    await cluster.ready(deadline);
-    const plain = new Redis({ host: localhost, port: cluster.ports[1]?.any ?? 0 });
-    const values = await plain.mget(testKeys).finally(() => plain.disconnect());
-    expect(values).to.deep.equal(testKeys.map(() => 'second'));
+    const readAtFirstNode = () => askFirstNode('any', (redis) => redis.mget(testKeys));
+
+    before(() => client.disconnect());
+    beforeEach(async () => {
+      await waitForSets(3);
+      await askFirstNode('any', (redis) => Promise.all(testKeys.map((key) => redis.set(key, key))));
+      signalOthers('SIGSTOP');
+      await waitForSets(1);
+    });
+    afterEach(() => signalOthers('SIGCONT'));
+
+    it('refuses the shards that the third one took over, until a new process has copied them', async () => {
+      const answers = await askFirstNode('resp', async (redis) => {
+        const readAll = () => Promise.all(testKeys.map((key) => redis.get(key).catch(String)));
+        // The first reads wait for a second member, and can reach their own time limit.
+        await readAll();
+        return await readAll();
+      });
+      const refused = answers.filter((answer, index) => answer !== testKeys[index]);
+      expect(refused.length).to.be.within(1, testKeys.length - 1);
+      for (const answer of refused) expect(answer).to.contain('CLUSTERDOWN');
+      cluster.nodes[1]?.signal('SIGKILL');
+      await waitForSets(2);
+      expect(await readAtFirstNode()).to.deep.equal(testKeys);
+    });
+
+    it('keeps all data if the third one dies', async () => {
+      cluster.nodes[0]?.signal('SIGKILL');
+      await cluster.until((shards) => shards.every(({ leader }) => !leader), deadline);
+      signalOthers('SIGCONT');
+      await waitForSets(3);
+      await cluster.ready(deadline);
+      expect(await readAtFirstNode()).to.deep.equal(testKeys);
+    });
   });
 });

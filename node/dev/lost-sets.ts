@@ -12,7 +12,6 @@ import {
   nodeLeaseName,
   parseNodeLease,
   parseShardLease,
-  reinstateEligible,
   type ShardLeaseContent,
   shardLeaseName,
 } from '@r-db/proto/leases.ts';
@@ -75,10 +74,7 @@ export class LostSets {
     ).flat();
     if (lost.length === 0) return;
     const copies = await stored.readCopies();
-    for (const { shard } of lost) {
-      // A restarted node can have reinstated the eligible replicas meanwhile.
-      const { lease, content } = this.#findLost(shard) ?? {};
-      if (lease === undefined || content === undefined) continue;
+    for (const { shard, lease, content } of lost) {
       try {
         const chosen = recoverShard({ shard, content, copies, folder: 'the data folder' });
         // If a late request has changed the Lease, the next end of a process repeats this.
@@ -95,7 +91,7 @@ export class LostSets {
     const lease = leaseOf(shardLeaseName(shape.cluster, shard));
     const parsed = lease && parseShardLease(lease);
     if (lease === undefined || !parsed?.ok) return undefined;
-    const content = parsed.content.eligible ? reinstateEligible(parsed.content) : parsed.content;
+    const { content } = parsed;
     const isLost = content.inSync.every((one) => this.#ended.has(`${one.node}/${one.incarnation}`));
     return isLost && content.inSync.length >= 2 ? { shard, lease, content } : undefined;
   }

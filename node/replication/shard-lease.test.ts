@@ -38,6 +38,7 @@ describe('Lease of a shard', () => {
         generation: 1,
         leader: undefined,
         inSync: [],
+        eligible: undefined,
         assignment: ['demo-0'],
         firstSlot: undefined,
         lastSlot: undefined,

@@ -94,7 +94,7 @@ export class Operator {
       const assigned = this.#assignments[shard] ?? [];
       if (assigned.join() !== assignment.join()) store.put(shard, { assignment: assigned });
       if (inSync.length === 0 || inSync.some((member) => this.#cluster.lives(member))) continue;
-      if (lease.eligible !== undefined) {
+      if (lease.eligible?.some((one) => this.#cluster.lives(one))) {
         world.note(() => `operator: the eligible replicas of shard ${shard} return`);
         store.put(shard, { leader: undefined, inSync: listHolders(lease), eligible: undefined });
         continue;
@@ -156,7 +156,7 @@ export class Operator {
     // The volume can have been replaced since it was read. Then the next reconcile chooses again.
     if (volumes.replacements !== replacements || best === recoverFrom) return;
     world.note(() => `operator: shard ${shard} continues with the copy of ${best}`);
-    store.put(shard, { leader: undefined, recoverFrom: best });
+    store.put(shard, { leader: undefined, eligible: undefined, recoverFrom: best });
   }
 
   /**
@@ -181,6 +181,7 @@ export class Operator {
     world.note(() => `operator: the loss of shard ${shard} is accepted`);
     if (newest !== undefined) {
       const next = {
+        eligible: undefined,
         epoch: epoch(Math.max(lease.epoch, newest.epoch)),
         generation: generation(Math.max(lease.generation, newest.generation)),
       };
@@ -197,6 +198,7 @@ export class Operator {
       generation,
       leader: undefined,
       inSync: [],
+      eligible: undefined,
       parent: undefined,
     });
   }

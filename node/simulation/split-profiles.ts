@@ -106,6 +106,7 @@ export const splitProfiles = {
   'split-minimum': {
     ...aimed,
     minInSync: 2,
+    totalLoss: 'Reset',
     steps: 80,
     faults: { split: 0.3, 'last-member': 0.015, crash: 0.05, pause: 0.02, cut: 0.02, heal: 0.08 },
     cutAtSplit: 0.5,

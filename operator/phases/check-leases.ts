@@ -3,7 +3,7 @@
  * the API server (rule: restored-lease-trusted). This phase writes nothing.
  */
 import { isLaterLease } from '@r-db/proto/lease-order.ts';
-import { parseShardLease, sameMember, shardOfLeaseName } from '@r-db/proto/leases.ts';
+import { type Member, parseShardLease, sameMember, shardOfLeaseName } from '@r-db/proto/leases.ts';
 import type { NodeReplicas } from '@r-db/proto/node-replicas.ts';
 import { limits } from '../limits.ts';
 import { eachBounded } from '../object-api.ts';
@@ -14,7 +14,7 @@ import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { listLeases } from './confirm-survival.ts';
 
-/** Fills `outdatedShards` and `livingShards` of the findings. */
+/** Fills `outdatedShards`, `livingShards` and `answeringEligible` of the findings. */
 export async function checkLeases(context: Context): Promise<void> {
   const { observed, findings, cluster, tools, nowMs } = context;
   const { history } = tools;
@@ -27,9 +27,11 @@ export async function checkLeases(context: Context): Promise<void> {
     const answer = isAsked ? await fetchReplicasOf(context, node) : undefined;
     if (answer !== undefined) answers.push(answer);
   });
+  const hasAnswered = (member: Member) => answers.some((answer) => sameMember(member, answer));
   for (const { shard } of losses) {
-    const members = observed.shards.get(shard)?.content?.inSync ?? [];
-    if (members.some((member) => answers.some((answer) => sameMember(member, answer)))) {
+    const { inSync = [], eligible = [] } = observed.shards.get(shard)?.content ?? {};
+    if (eligible.some(hasAnswered)) findings.answeringEligible.add(shard);
+    if (inSync.some(hasAnswered)) {
       findings.livingShards.add(shard);
       requestRecheck(findings, limits.failoverSettledMs);
     }

@@ -41,7 +41,7 @@ export async function recoverShards(context: Context): Promise<void> {
   });
   const recovered: Recovered[] = [];
   await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
-    if (loss.hasEligible || findings.livingShards.has(loss.shard)) return;
+    if (findings.livingShards.has(loss.shard) || findings.answeringEligible.has(loss.shard)) return;
     const recovery = planShard(context, loss, answers);
     // No node has a copy, so `restartLostShards` decides.
     if (recovery.kind === 'lost') return;
@@ -118,7 +118,7 @@ async function recoverShard(
   const { tools, findings, nowMs } = context;
   const confirmed = await reloadLoss(context, shard);
   // A node has continued with its copy, or the set has changed.
-  if (confirmed === undefined || confirmed.loss.hasEligible) return 'undecided';
+  if (confirmed === undefined) return 'undecided';
   const { lease, content, loss } = confirmed;
   if (sameMember(content.recoverFrom, copy.member)) return 'chosen';
   const before = context.observed.shards.get(shard)?.content;

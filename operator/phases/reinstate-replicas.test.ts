@@ -8,6 +8,7 @@ import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
 
 const leaseName = 'demo-shard-0';
+const nodes = ['demo-0', 'demo-1', 'demo-2'];
 
 describe('a shard with eligible replicas whose last member ends', () => {
   let world: World;
@@ -82,14 +83,58 @@ describe('a shard with eligible replicas whose last member ends', () => {
     await world.settle();
     expectSet(1);
     expect(world.condition('Degraded')?.reason).to.equal('DataLossHeld');
+    expect(world.condition('Degraded')?.message).to.contain('Other nodes have all data');
+    expect(world.condition('Degraded')?.message).to.not.contain('empty data');
+    expect(world.condition('Evictable')?.status).to.equal('False');
     world.annotate({ [annotations.acceptDataLoss]: '0' });
     await world.settle();
     expectSet(3);
   });
 
+  it('keeps their pods in the disruption budget', async () => {
+    await shrinkSet('Hold', { shards: 1 });
+    const [budget] = world.list(resourceTypes.PodDisruptionBudget);
+    expect(budget).to.nested.include({ 'spec.maxUnavailable': 0 });
+    expect(JSON.stringify(budget)).to.not.contain('NotIn');
+  });
+
+  describe('with volumes', () => {
+    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+    const shrinkStoredSet = () => shrinkSet('Hold', { persistence } as Partial<RDbClusterSpec>);
+
+    it('continues with them at once if they answer', async () => {
+      world.kubernetes.restartContainer(await shrinkStoredSet());
+      const [node = '', incarnation = ''] =
+        readShard()[annotationNames.eligible]?.split(/[/,]/) ?? [];
+      world.answers.set(node, { ...world.answerOf(node), incarnation });
+      await world.settle();
+      expectSet(3);
+    });
+
+    it('continues with the stored copy of that member if they are unreachable', async () => {
+      const last = await shrinkStoredSet();
+      for (const node of nodes.filter((one) => one !== last)) world.kubernetes.breakPod(node);
+      world.kubernetes.restartContainer(last);
+      await world.settle();
+      expect(readShard()[annotationNames.recoverFrom]).to.match(new RegExp(`^${last}/`));
+      expect(readShard()).to.not.have.property(annotationNames.eligible);
+    });
+  });
+
+  it('needs only one acceptance if they have ended, and the pod has vanished', async () => {
+    const last = await shrinkSet('Hold');
+    world.kubernetes.removePod(last);
+    for (const node of nodes.filter((one) => one !== last)) world.kubernetes.restartContainer(node);
+    await world.settle();
+    expect(world.condition('Degraded')?.message).to.contain('empty data');
+    world.annotate({ [annotations.acceptDataLoss]: '0' });
+    await world.settle();
+    expect(readShard()[annotationNames.generation]).to.equal('2');
+  });
+
   it('is lost if they have ended, too', async () => {
     await shrinkSet('Reset');
-    for (const node of ['demo-0', 'demo-1', 'demo-2']) world.kubernetes.restartContainer(node);
+    for (const node of nodes) world.kubernetes.restartContainer(node);
     await world.settle();
     expect(readShard()[annotationNames.generation]).to.equal('2');
     expect(readShard()).to.not.have.property(annotationNames.eligible);

@@ -1,6 +1,8 @@
 /**
  * If the whole in-sync set of a shard has ended, its eligible replicas become members again, and one of
  * them takes over (rule: last-member-trusted). A restarted container is usually faster than the operator.
+ *
+ * Eligible replicas that don't answer can be away for long. Then a stored copy comes first (`recoverShards`).
  */
 import { reinstateEligible } from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
@@ -8,19 +10,20 @@ import { eachBounded } from '../object-api.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { reloadLoss, writeShard } from './reload-loss.ts';
-import { decideRestart } from './restart-lost-shards.ts';
+import { decideRestart, needsEligible } from './restart-lost-shards.ts';
 
 export async function reinstateReplicas(context: Context): Promise<void> {
   const { observed, findings, tools, nowMs } = context;
   const losses = findLosses(observed, { history: tools.history, nowMs }).filter(
-    ({ shard, hasEligible }) => hasEligible && !findings.livingShards.has(shard),
+    (loss) => needsEligible(context, loss) && !findings.livingShards.has(loss.shard),
   );
   await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
     const verdict = decideReinstatement(context, loss);
     if (verdict === 'now') return await reinstateShard(context, loss.shard);
     findings.lostShards.add(loss.shard);
-    if (verdict === 'held') findings.heldShards.add(loss.shard);
-    else requestRecheck(findings, loss.dueMs - nowMs);
+    if (verdict === 'later') return requestRecheck(findings, loss.dueMs - nowMs);
+    findings.heldShards.add(loss.shard);
+    findings.heldEligible.add(loss.shard);
   });
 }
 

@@ -7,6 +7,7 @@ import type { Lease, LeaseAdmin } from '@r-db/leases/lease-store.ts';
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
 import {
   formatShardLease,
+  listHolders,
   nodeLeaseName,
   parseNodeLease,
   parseShardLease,
@@ -40,7 +41,7 @@ export async function reloadLoss(
   if (lease === undefined || !parsed?.ok) return undefined;
   const { content } = parsed;
   let fresh = observed;
-  for (const node of new Set(content.inSync.map((member) => member.node))) {
+  for (const node of new Set(listHolders(content).map((member) => member.node))) {
     fresh = await reloadNode(context, store, { observed: fresh, node });
   }
   const time = { history: tools.history, nowMs: tools.nowMs() };

@@ -21,7 +21,7 @@ export async function restartLostShards(context: Context): Promise<void> {
   const losses = findLosses(observed, { history: tools.history, nowMs });
   const dueLosses: Loss[] = [];
   for (const loss of losses) {
-    if (loss.hasEligible || findings.livingShards.has(loss.shard)) continue;
+    if (findings.livingShards.has(loss.shard) || needsEligible(context, loss)) continue;
     findings.lostShards.add(loss.shard);
     if (findings.recoveringShards.has(loss.shard)) continue;
     const verdict = decideRestart(context, loss);
@@ -35,6 +35,10 @@ export async function restartLostShards(context: Context): Promise<void> {
     else requestRecheck(findings, limits.failoverSettledMs);
   });
 }
+
+/** Whether `reinstateReplicas` decides about this shard. */
+export const needsEligible = ({ findings }: Context, { shard, hasEligible }: Loss): boolean =>
+  hasEligible && !findings.recoveringShards.has(shard);
 
 /**
  * If a shard is lost while another one must be split off, nobody knows whether the split was
@@ -152,6 +156,7 @@ function nextGeneration(
     ],
     inSync: [],
     leader: undefined,
+    eligible: undefined,
     recoverFrom: undefined,
     generation: content.generation + 1,
     revision: content.revision + 1,

@@ -59,8 +59,10 @@ export function outdatedLeasesText({ findings, cluster }: Context): string {
 }
 
 export function heldText(context: Context): string {
-  const { heldShards, heldCopies, missingVolumes } = context.findings;
-  const empty = [...heldShards].filter((shard) => !heldCopies.has(shard));
+  const { heldShards, heldCopies, heldEligible, missingVolumes } = context.findings;
+  const empty = [...heldShards].filter(
+    (shard) => !heldCopies.has(shard) && !heldEligible.has(shard),
+  );
   const texts: string[] = [];
   if (missingVolumes.size > 0) {
     texts.push(
@@ -74,6 +76,13 @@ export function heldText(context: Context): string {
     texts.push(
       `Shards ${shards} have stored copies on ${namesText(nodes)}, which can lack later writes. To continue with ` +
         `them: ${acceptCommand(context, shards)}`,
+    );
+  }
+  if (heldEligible.size > 0) {
+    const shards = rangesText([...heldEligible]);
+    texts.push(
+      `The last leader of shards ${shards} has vanished, and may still serve. Other nodes have all data, so don't ` +
+        `delete their pods. Once the old process has ended, continue with them: ${acceptCommand(context, shards)}`,
     );
   }
   if (empty.length > 0) {
@@ -162,12 +171,15 @@ export function copyChangesText({
 export function unavailableText(context: Context, { led, tooFewInSync }: ShardSummary): string {
   if (led.size < context.observed.shardCount) return unledText(context, led);
   const { minInSyncReplicas } = context.resolved;
+  const hasEligible = tooFewInSync.some(
+    (one) => context.observed.shards.get(one)?.content?.eligible,
+  );
   const cause =
     unreadyText(context) + failingVolumesText(context) ||
     '; if this lasts, check the network between the pods, and their logs';
   return (
     `Shards ${rangesText(tooFewInSync)} refuse writes, because fewer than ${minInSyncReplicas} copies ` +
-    `are in sync${cause}`
+    `are in sync${cause}${hasEligible ? '. A node that has taken over alone refuses reads, too' : ''}`
   );
 }
 

@@ -58,7 +58,7 @@ export interface Loss {
   readonly dueMs: number;
   /** When the loss was first noticed, or the replacement pod was created. */
   readonly sinceMs: number;
-  /** Former members can still have all data. They must return to the set before anything is given up. */
+  /** An eligible replica can still run, with all data. It must return to the set before anything is given up. */
   readonly hasEligible: boolean;
 }
 
@@ -79,7 +79,7 @@ export function findLosses(observed: Observed, context: LossContext): Loss[] {
 
 /** Returns undefined if a member of the in-sync set may still live. */
 export function lossOf(
-  { inSync, eligible }: Pick<ShardLeaseContent, 'inSync' | 'eligible'>,
+  { inSync, eligible = [] }: Pick<ShardLeaseContent, 'inSync' | 'eligible'>,
   observed: Observed,
   context: LossContext,
 ): Omit<Loss, 'shard'> | undefined {
@@ -88,7 +88,9 @@ export function lossOf(
     state: memberState(member, observed, context),
   }));
   const nodes = [...new Set(inSync.map(({ node }) => node))];
-  const hasEligible = eligible !== undefined;
+  const hasEligible = eligible.some(
+    (one) => memberState(one, observed, context).kind === 'present',
+  );
   let latest: Omit<Loss, 'shard'> | undefined;
   for (const { member, state } of states) {
     if (state.kind === 'present') return undefined;

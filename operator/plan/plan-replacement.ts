@@ -1,5 +1,5 @@
 /** Chooses the next pod to replace, so that a change of the template reaches one node at a time. */
-import type { ShardLeaseContent } from '@r-db/proto/leases.ts';
+import { listHolders, type ShardLeaseContent } from '@r-db/proto/leases.ts';
 import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
@@ -231,10 +231,10 @@ function inOrder(observed: Observed, nodes: readonly ObservedNode[]): ObservedNo
   );
 }
 
-/** True if the node is in an in-sync set. Also true if a Lease can't be parsed, for safety. */
+/** True if the node is in an in-sync set, or eligible. Also true if a Lease can't be parsed, for safety. */
 export function holdsCopy(observed: Observed, node: string): boolean {
   return [...observed.shards.values()].some(
-    ({ content }) => content === undefined || content.inSync.some((member) => member.node === node),
+    ({ content }) => content === undefined || listHolders(content).some((one) => one.node === node),
   );
 }
 
@@ -244,7 +244,7 @@ export function isSpare(observed: Observed, node: string): boolean {
   const copies = copiesOf(observed);
   return [...observed.shards].every(([shard, { content }]) => {
     if (content === undefined) return false;
-    if (content.inSync.every((member) => member.node !== node)) return true;
+    if (listHolders(content).every((one) => one.node !== node)) return true;
     const { inSync } = copies(shard);
     return content.assignment.filter((one) => one !== node && inSync.has(one)).length >= othersMin;
   });

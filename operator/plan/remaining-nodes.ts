@@ -1,5 +1,5 @@
 /** A leaving node serves clients until its pod goes. That can take long, and never happens if its data fits nowhere. */
-import type { ShardLeaseContent } from '@r-db/proto/leases.ts';
+import { listHolders, type ShardLeaseContent } from '@r-db/proto/leases.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 
 /** The nodes that stay, and the leaving ones that still have a pod or need one. */
@@ -25,7 +25,7 @@ export function isNamed({ shards, shardCount }: Observed, node: string): boolean
 }
 
 export function nodesIn(content: ShardLeaseContent): string[] {
-  const { assignment, inSync, eligible = [], leader, recoverFrom } = content;
-  const members = [...inSync, ...eligible, leader, recoverFrom];
+  const { assignment, leader, recoverFrom } = content;
+  const members = [...listHolders(content), leader, recoverFrom];
   return [...assignment, ...members.flatMap((one) => one?.node ?? [])];
 }

@@ -18,7 +18,7 @@ import {
 } from './campaign.ts';
 import { publish } from './control-block.ts';
 import { emit, type Intent, type State } from './core-state.ts';
-import { proposeReinstatement, recordEligible } from './eligible.ts';
+import { recordEligible } from './eligible.ts';
 import { proposeAbdication } from './failing-disk.ts';
 import {
   beginRequestedHandOver,
@@ -114,7 +114,6 @@ function applyPlannedRules(state: State): void {
 function chooseEdit(state: State): Intent | undefined {
   return (
     proposeRelease(state) ??
-    proposeReinstatement(state) ??
     proposeNextGeneration(state) ??
     proposeFreeLease(state) ??
     proposeCampaign(state) ??

@@ -5,7 +5,7 @@ import { captureFreshness } from './freshness.ts';
 import type { CoreServing } from './inputs-and-effects.ts';
 import { readUntilMs } from './reads.ts';
 import { hasInherited, mayWrite } from './replicate.ts';
-import { refusesWrites } from './shortage.ts';
+import { isStartOverdue, refusesWrites } from './shortage.ts';
 import { hasUnusedLoadedCopy } from './stored-copy.ts';
 import { isSuccessorAwaited } from './successor.ts';
 
@@ -46,7 +46,8 @@ function servingOf(state: State): CoreServing {
   // write that another leader acknowledged, and would still pass the check of the clock. The role
   // `leader` comes later and changes the leadership counter, which stops such a read.
   if (hasInherited(state, leadership) && !isBroken(state, 'take-over-reads-early')) {
-    return { role: 'starting' };
+    // Without a redirect target, clients get an error at once.
+    return { role: isStartOverdue(state, leadership) ? 'elsewhere' : 'starting' };
   }
   const { epoch, generation, alone } = leadership;
   const serving = {

@@ -389,6 +389,8 @@ export interface State {
   hasSlots: boolean;
   /** The epoch of the entry that split this shard off; 0 if this node doesn't know it. */
   splitEpoch: Epoch;
+  /** The sequence of that entry; undefined if this node did not get the slots from a split. */
+  splitSequence: number | undefined;
   freshness: KnownFreshness;
   /** Whether the copy is complete. It is not while a snapshot is being received. */
   complete: boolean;

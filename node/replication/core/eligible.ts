@@ -9,10 +9,10 @@
 
 import { type Intent, minInSync, type State } from './core-state.ts';
 import type { Incarnation } from './identity.ts';
-import { type CurrentLease, type LeaseEdit, noEdit } from './lease.ts';
+import { type CurrentLease, type LeaseEdit, listHolders, noEdit } from './lease.ts';
 import { limits } from './limits.ts';
 import { hasProcessEnded, mayBeRunning } from './membership.ts';
-import { splitOf } from './split-entry.ts';
+import { hasPendingSplit } from './split.ts';
 
 /** Adds the eligible replicas to an edit. Every edit of this replica passes through here. */
 export function recordEligible(state: State, base: CurrentLease, edit: LeaseEdit): LeaseEdit {
@@ -31,30 +31,40 @@ export function chooseEligible(state: State, base: CurrentLease, edit: LeaseEdit
     (member) => member === state.options.self || mayBeRunning(state, member),
   );
   if (running.length >= Math.min(minInSync(state), limits.membersWithoutEligible)) return [];
-  // Nobody joins before a pending split is committed, so it must not wait for a second member.
-  if (state.log.pending.some(({ content }) => splitOf(content) !== undefined)) return [];
-  return [...(base.eligible ?? []), ...base.inSync].filter(
-    (one) => !edit.inSync.includes(one) && mayKeepCopy(state, one),
+  if (blocksSplit(state, base)) return [];
+  const removed = base.inSync.filter(
+    (one) => !edit.inSync.includes(one) && hasCopy(state, base, one),
   );
+  const staying = (base.eligible ?? []).filter((one) => !edit.inSync.includes(one));
+  return [...new Set([...staying, ...removed])].filter((one) => mayKeepCopy(state, one));
+}
+
+/** Only eligible replicas can join while a split is pending. The shard must not wait for them if another one is ready. */
+function blocksSplit(state: State, { eligible = [] }: CurrentLease): boolean {
+  const joining = state.leadership?.joining;
+  return joining !== undefined && !eligible.includes(joining) && hasPendingSplit(state);
+}
+
+/** Until the first commit of a new shard, a member can lack a copy (rule: campaign-without-copy). */
+function hasCopy(state: State, { leader }: CurrentLease, member: Incarnation): boolean {
+  const { log, splitSequence, leadership } = state;
+  if (splitSequence === undefined || log.applied.sequence > splitSequence) return true;
+  return member === leader || leadership?.progress.get(member)?.held !== undefined;
 }
 
 function mayKeepCopy(state: State, one: Incarnation): boolean {
-  if (state.leaving.has(one) || hasProcessEnded(state, one)) return false;
-  return state.leadership?.progress.get(one)?.snapshot === undefined;
+  // A replica only removes itself when it shuts down.
+  if (one === state.options.self || state.leaving.has(one)) return false;
+  return (
+    !hasProcessEnded(state, one) && state.leadership?.progress.get(one)?.snapshot === undefined
+  );
 }
 
 /**
- * All members were earlier containers of this pod, so the eligible replicas return to the set. One of
- * them then campaigns. The ended members stay, because their volumes can be needed if none does.
+ * All members have ended, so the eligible replicas return to the set. One of them then campaigns. The
+ * ended members stay, because their volumes can be needed if none does.
  */
-export function proposeReinstatement(state: State): Intent | undefined {
-  const lease = state.tracker.current;
-  if (lease?.eligible === undefined || state.isShuttingDown) return undefined;
-  if (!haveMembersEnded(state, lease)) return undefined;
-  const inSync = [...new Set([...lease.inSync, ...lease.eligible])];
+export function reinstateEligible(lease: CurrentLease): Intent {
+  const inSync = [...new Set(listHolders(lease))];
   return { base: lease, edit: { ...noEdit(lease), cause: 'Reinstate', leader: undefined, inSync } };
 }
-
-/** This incarnation is only certain about earlier containers of its own pod. */
-export const haveMembersEnded = ({ options }: State, { inSync }: CurrentLease): boolean =>
-  inSync.length > 0 && inSync.every((member) => options.gone.has(member));

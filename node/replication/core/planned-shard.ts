@@ -117,6 +117,7 @@ export function receiveSlots(
 ): void {
   state.hasSlots = true;
   state.splitEpoch = at.epoch;
+  state.splitSequence = at.sequence;
   state.parent = undefined;
   if (copy === 'none') return;
   state.log.reset(at);

@@ -153,7 +153,7 @@ export function commitPending(state: State): void {
   const { sequence } = log.last;
   const own = sequence > leadership.inheritedTo;
   if (!isHeldByAll(state, leadership, sequence)) return;
-  // Nobody joins while a split is pending, so it would wait for a second member forever.
+  // A new replica can't join while a split is pending, so the split could wait forever.
   const needsMinimum = own && leadership.split?.isAppended !== true;
   if (needsMinimum && !enoughInSync(state) && !isBroken(state, 'minimum-at-start-only')) return;
   if (mustWaitForEligible(state)) return;

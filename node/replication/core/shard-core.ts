@@ -203,6 +203,7 @@ export class ShardCore {
       parent: undefined,
       hasSlots: options.hasSlots ?? true,
       splitEpoch: epoch(0),
+      splitSequence: undefined,
       freshness: unknownFreshness(),
       complete: true,
       peers: new Map(),

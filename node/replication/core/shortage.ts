@@ -9,7 +9,7 @@
  */
 
 import { type Leadership, minInSync, promiseMs, type State } from './core-state.ts';
-import { enoughInSync } from './in-sync.ts';
+import { enoughInSync, mustWaitForEligible } from './in-sync.ts';
 import { limits } from './limits.ts';
 
 /**
@@ -26,6 +26,10 @@ export function refusesWrites(state: State, leadership: Leadership): boolean {
     : lastEnoughAtMs(state, leadership);
   return state.nowMs >= refusalDueMs(state, leadership.tooFewReplicasSinceMs);
 }
+
+/** Whether a new leader has waited so long for a second member that it refuses reads and writes. */
+export const isStartOverdue = (state: State, { sinceMs }: Leadership): boolean =>
+  mustWaitForEligible(state) && state.nowMs >= refusalDueMs(state, sinceMs);
 
 /**
  * The last time at which enough replicas answered. If a shortage begins with silence, it has lasted

@@ -59,6 +59,9 @@ export type ParentState =
 export const hasSplit = ({ splits, log }: State, child: number): boolean =>
   splits.some((split) => split.child === child) || containsSplit(log.pending, child);
 
+export const hasPendingSplit = ({ log }: State): boolean =>
+  log.pending.some(({ content }) => splitOf(content) !== undefined);
+
 export function parentState(state: State): ParentState | undefined {
   const { leadership, child } = state;
   if (child === undefined) return undefined;
@@ -88,9 +91,10 @@ function isLossFinal(state: State): boolean {
  */
 export function mayGrow(state: State, leadership: Leadership, added: Incarnation): boolean {
   if (isBroken(state, 'planned-set-too-small')) return true;
-  const { child, log } = state;
+  const { child } = state;
   if (isBroken(state, 'split-unprepared') && child !== undefined) return child.leaseEpoch > 0;
-  if (log.pending.some(({ content }) => splitOf(content) !== undefined)) return false;
+  // An eligible replica was a member when the split was appended, so the child still has it.
+  if (hasPendingSplit(state)) return inSyncSets(state).eligible.has(added);
   if (child === undefined || hasSplit(state, child.shard)) return true;
   // This leader splits nothing any more, and the next one prepares the child again.
   if (state.isShuttingDown && leadership.split === undefined) return true;

@@ -3,7 +3,7 @@
 import { campaignStepMs, freeDueMs } from './campaign.ts';
 import type { State } from './core-state.ts';
 import { preferredDueMs } from './hand-over.ts';
-import { inSyncSets } from './in-sync.ts';
+import { inSyncSets, mustWaitForEligible } from './in-sync.ts';
 import { isolatedAfterMs, lastMessageAtMs, silenceMs } from './membership.ts';
 import { isBehind } from './replicate.ts';
 import { refusalDueMs } from './shortage.ts';
@@ -32,6 +32,7 @@ function leaderDues(state: State): number[] {
   if (leadership.tooFewReplicasSinceMs !== undefined) {
     dues.push(refusalDueMs(state, leadership.tooFewReplicasSinceMs));
   }
+  if (mustWaitForEligible(state)) dues.push(refusalDueMs(state, leadership.sinceMs));
   if (leadership.handOver !== undefined) dues.push(leadership.handOver.giveUpAtMs);
   if (leadership.split !== undefined) dues.push(leadership.split.giveUpAtMs);
   dues.push(leadership.splitNotBeforeMs);

@@ -9,7 +9,7 @@
  */
 
 import { assignmentRank, emitEvent, type Intent, type State } from './core-state.ts';
-import { haveMembersEnded } from './eligible.ts';
+import { reinstateEligible } from './eligible.ts';
 import { nextEpoch, nextGeneration } from './identity.ts';
 import { type CurrentLease, noEdit } from './lease.ts';
 import { hasSplit } from './split.ts';
@@ -19,11 +19,13 @@ export function proposeNextGeneration(state: State): Intent | undefined {
   const lease = state.tracker.current;
   if (lease === undefined || state.isShuttingDown) return undefined;
   if (lease.recoverFrom === undefined) {
-    if (!isLost(state, lease) || isOlderThanCopy(state, lease)) return undefined;
+    if (!haveMembersEnded(state, lease) || isOlderThanCopy(state, lease)) return undefined;
   }
   const recovery = proposeRecovery(state, lease);
   // Otherwise another node has the chosen copy.
   if (recovery !== undefined || lease.recoverFrom !== undefined) return recovery;
+  // The own volume comes first, because eligible replicas can be unreachable for a long time.
+  if (lease.eligible !== undefined) return reinstateEligible(lease);
   if (state.totalLoss === 'Hold') {
     if (state.lossReportedFor !== lease.generation) {
       state.lossReportedFor = lease.generation;
@@ -71,6 +73,8 @@ export function reportRecordedLoss(state: State): void {
   emitEvent(state, { kind: 'total-loss', generation: edit.generation, action: 'reset' });
 }
 
-export function isLost(state: State, lease: CurrentLease): boolean {
-  return haveMembersEnded(state, lease) && lease.eligible === undefined;
-}
+export const isLost = (state: State, lease: CurrentLease): boolean =>
+  haveMembersEnded(state, lease) && lease.eligible === undefined;
+
+const haveMembersEnded = ({ options }: State, { inSync }: CurrentLease): boolean =>
+  inSync.length > 0 && inSync.every((member) => options.gone.has(member));
