@@ -8,6 +8,7 @@ import { unrest } from './cluster-rest.ts';
 import { Cluster } from './simulated-cluster.ts';
 import { isolate } from './simulated-faults.ts';
 import { Operator } from './simulated-operator.ts';
+import type { Process } from './simulated-process.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 const seeds = randomRuns(40);
@@ -21,7 +22,7 @@ interface Faults {
   readonly witness: 'container' | 'operator';
 }
 
-async function killLastMember(seed: number, { silence, witness }: Faults): Promise<Cluster> {
+async function startCluster(seed: number) {
   const clock = new VirtualClock();
   const cluster = new Cluster(
     { clock, random: seededRandom(seed), broken: undefined, note: () => {} },
@@ -31,9 +32,14 @@ async function killLastMember(seed: number, { silence, witness }: Faults): Promi
       ...{ sessionsMax: 1, totalLoss: 'Reset' },
     },
   );
-  const [last, ...others] = cluster.names.map((node) => cluster.start(node));
-  if (last === undefined) throw new Error('the cluster has no nodes');
+  const processes = cluster.names.map((node) => cluster.start(node)) as [Process, Process, Process];
   await clock.runUntil(restMs);
+  return { clock, cluster, processes };
+}
+
+async function killLastMember(seed: number, { silence, witness }: Faults): Promise<Cluster> {
+  const { clock, cluster, processes } = await startCluster(seed);
+  const [last, ...others] = processes;
   for (const other of others) {
     if (silence === 'paused') other.pause(silenceMs);
     else isolate(cluster, other, silenceMs);
@@ -65,4 +71,26 @@ describe('the death of the last member of an in-sync set', function () {
       });
     }
   }
+
+  it('loses nothing if the eligible replica holds a split that no other one has', async () => {
+    const { clock, cluster, processes } = await startCluster(0);
+    const [first, second, third] = processes;
+    const lastSequence = () => first.core(0)?.positions.last.sequence;
+    const before = lastSequence();
+    new Operator(cluster).planSplit(0);
+    while (lastSequence() === before && clock.nowMs < 2 * restMs) {
+      await clock.runUntil(clock.nowMs + 0.05);
+    }
+    isolate(cluster, first, silenceMs + 2_000);
+    cluster.kill(third, true);
+    await clock.runUntil(clock.nowMs + silenceMs);
+    expect(cluster.store.lease(0)?.eligible).to.deep.equal([first.self]);
+    cluster.kill(second, true);
+    cluster.start(second.node);
+    await clock.runUntil(clock.nowMs + 4_000);
+    cluster.start(third.node);
+    await clock.runUntil(clock.nowMs + restMs);
+    expect(cluster.failure ?? unrest(cluster)).to.equal(undefined);
+    expect(cluster.store.lease(shards.length)).to.include({ generation: 1, parent: undefined });
+  });
 });

@@ -28,9 +28,10 @@ export async function checkLeases(context: Context): Promise<void> {
     if (answer !== undefined) answers.push(answer);
   });
   const hasAnswered = (member: Member) => answers.some((answer) => sameMember(member, answer));
-  for (const { shard } of losses) {
+  for (const { shard, hasEligible } of losses) {
     const { inSync = [], eligible = [] } = observed.shards.get(shard)?.content ?? {};
-    if (eligible.some(hasAnswered)) findings.answeringEligible.add(shard);
+    // A process still answers for a moment after it has recorded its end.
+    if (hasEligible && eligible.some(hasAnswered)) findings.answeringEligible.add(shard);
     if (inSync.some(hasAnswered)) {
       findings.livingShards.add(shard);
       requestRecheck(findings, limits.failoverSettledMs);

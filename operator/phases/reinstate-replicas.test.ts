@@ -4,13 +4,15 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
+import { observeCluster } from '../observe-cluster.ts';
+import { holdsCopy } from '../plan/plan-replacement.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
 
 const leaseName = 'demo-shard-0';
 const nodes = ['demo-0', 'demo-1', 'demo-2'];
 
-describe('a shard with eligible replicas whose last member ends', () => {
+describe('a shard with eligible replicas and one last member', () => {
   let world: World;
   beforeEach(async () => {
     world = await World.start();
@@ -18,6 +20,13 @@ describe('a shard with eligible replicas whose last member ends', () => {
   afterEach(() => world[Symbol.asyncDispose]());
 
   const readShard = () => world.get(resourceTypes.Lease, leaseName).metadata.annotations ?? {};
+
+  function annotateLease(name: string, added: Readonly<Record<string, string>>): void {
+    world.edit(resourceTypes.Lease, name, (lease) => ({
+      ...lease,
+      metadata: { ...lease.metadata, annotations: { ...lease.metadata.annotations, ...added } },
+    }));
+  }
 
   /** Leaves the leader as the only member of shard 0, and returns its node. */
   async function shrinkSet(totalLoss: 'Hold' | 'Reset', spec: Partial<RDbClusterSpec> = {}) {
@@ -28,10 +37,7 @@ describe('a shard with eligible replicas whose last member ends', () => {
     const [leader = '', ...followers] = readShard()[annotationNames.inSync]?.split(',') ?? [];
     expect(followers).to.have.length(2);
     const shrunk = { [annotationNames.inSync]: leader, [annotationNames.eligible]: `${followers}` };
-    world.edit(resourceTypes.Lease, leaseName, (lease) => ({
-      ...lease,
-      metadata: { ...lease.metadata, annotations: { ...lease.metadata.annotations, ...shrunk } },
-    }));
+    annotateLease(leaseName, shrunk);
     await world.settle();
     return leader.slice(0, leader.indexOf('/'));
   }
@@ -45,7 +51,7 @@ describe('a shard with eligible replicas whose last member ends', () => {
   }
 
   for (const totalLoss of ['Hold', 'Reset'] as const) {
-    it(`continues with them under ${totalLoss}, without a person`, async () => {
+    it(`continues with them under ${totalLoss} if that member ends, without a person`, async () => {
       const node = await shrinkSet(totalLoss);
       expectSet(1);
       world.kubernetes.restartContainer(node);
@@ -91,11 +97,24 @@ describe('a shard with eligible replicas whose last member ends', () => {
     expectSet(3);
   });
 
-  it('keeps their pods in the disruption budget', async () => {
-    await shrinkSet('Hold', { shards: 1 });
-    const [budget] = world.list(resourceTypes.PodDisruptionBudget);
-    expect(budget).to.nested.include({ 'spec.maxUnavailable': 0 });
-    expect(JSON.stringify(budget)).to.not.contain('NotIn');
+  it('lets their pods be evicted only while that member serves', async () => {
+    const last = await shrinkSet('Hold', { shards: 1 });
+    const other = nodes.find((one) => one !== last) ?? '';
+    const isHeld = async () => holdsCopy(await observeCluster(world.view, world.cluster), other);
+    expect(await isHeld()).to.equal(false);
+    world.kubernetes.removePod(last);
+    await world.settle();
+    expect(await isHeld()).to.equal(true);
+  });
+
+  it('stops waiting for them 30 s after their pods have vanished', async () => {
+    const last = await shrinkSet('Hold');
+    for (const node of nodes.filter((one) => one !== last)) world.kubernetes.removePod(node);
+    await world.settle();
+    expectSet(1);
+    world.offsetMs += limits.vanishedMs + 1000;
+    await world.settle();
+    expect(readShard()).to.not.have.property(annotationNames.eligible);
   });
 
   describe('with volumes', () => {
@@ -109,6 +128,20 @@ describe('a shard with eligible replicas whose last member ends', () => {
       world.answers.set(node, { ...world.answerOf(node), incarnation });
       await world.settle();
       expectSet(3);
+    });
+
+    it('continues with the stored copy of that member if they answer, but have ended', async () => {
+      const last = await shrinkSet('Reset', { persistence } as Partial<RDbClusterSpec>);
+      for (const member of readShard()[annotationNames.eligible]?.split(',') ?? []) {
+        const [node = '', incarnation = ''] = member.split('/');
+        annotateLease(node.replace('demo-', 'demo-node-'), {
+          [annotationNames.ended]: incarnation,
+        });
+        world.answers.set(node, { ...world.answerOf(node), incarnation });
+      }
+      world.kubernetes.restartContainer(last);
+      await world.settle();
+      expect(readShard()[annotationNames.recoverFrom]).to.match(new RegExp(`^${last}/`));
     });
 
     it('continues with the stored copy of that member if they are unreachable', async () => {

@@ -46,7 +46,7 @@ function servingOf(state: State): CoreServing {
   // write that another leader acknowledged, and would still pass the check of the clock. The role
   // `leader` comes later and changes the leadership counter, which stops such a read.
   if (hasInherited(state, leadership) && !isBroken(state, 'take-over-reads-early')) {
-    // Without a redirect target, clients get an error at once.
+    // Without a redirect target, the engine refuses commands instead of parking them.
     return { role: isStartOverdue(state, leadership) ? 'elsewhere' : 'starting' };
   }
   const { epoch, generation, alone } = leadership;

@@ -69,7 +69,9 @@ export function parentState(state: State): ParentState | undefined {
   const { epoch, joining } = leadership;
   const mustKeep = hasSplit(state, child.shard) && !isBroken(state, 'prepare-after-split');
   if (mustKeep) return { kind: 'leading', epoch, inSync: undefined };
-  const inSync = new Set(inSyncSets(state).maximal);
+  // An eligible replica can hold the split of an earlier leader, and commit it later.
+  const { maximal, eligible } = inSyncSets(state);
+  const inSync = maximal.union(eligible);
   if (joining !== undefined) inSync.add(joining);
   return { kind: 'leading', epoch, inSync: [...inSync] };
 }

@@ -12,6 +12,7 @@ import { assignmentRank, emitEvent, type Intent, type State } from './core-state
 import { reinstateEligible } from './eligible.ts';
 import { nextEpoch, nextGeneration } from './identity.ts';
 import { type CurrentLease, noEdit } from './lease.ts';
+import { isConnected } from './replicate.ts';
 import { hasSplit } from './split.ts';
 import { isOlderThanCopy, proposeRecovery } from './stored-copy.ts';
 
@@ -20,6 +21,9 @@ export function proposeNextGeneration(state: State): Intent | undefined {
   if (lease === undefined || state.isShuttingDown) return undefined;
   if (lease.recoverFrom === undefined) {
     if (!haveMembersEnded(state, lease) || isOlderThanCopy(state, lease)) return undefined;
+  }
+  if (state.hasLoadFailed && lease.eligible?.some((one) => isConnected(state, one))) {
+    return reinstateEligible(lease);
   }
   const recovery = proposeRecovery(state, lease);
   // Otherwise another node has the chosen copy.
