@@ -25,6 +25,7 @@ describe('a request in frames of one byte', () => {
       stream,
       decoder,
       metadata: new Metadata(),
+      decompressAndMaybePush: async () => {},
       sendMessage: () => {},
       sendStatus: () => {},
     } as never;

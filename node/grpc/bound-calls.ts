@@ -24,7 +24,7 @@ import {
   waitingChunksOf,
 } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
-import type { CallMemory } from './call-memory.ts';
+import type { CallMemory, CallShare } from './call-memory.ts';
 import { CallRefusal } from './call-refusal.ts';
 import { attachShare } from './held-calls.ts';
 import {
@@ -45,6 +45,7 @@ interface CallInside extends Call {
   readonly metadata?: Metadata;
   /** It keeps views of the chunks of an incomplete message. */
   readonly decoder?: { readonly readPartialMessage: Buffer[]; readCompressFlag: Buffer };
+  decompressAndMaybePush?: (entry: { readonly compressedMessage: Buffer }) => Promise<void>;
 }
 
 interface CallShape {
@@ -114,6 +115,7 @@ export function boundCall(
   }
   attachShare(metadata, share);
   attachShare(stream, share);
+  countDecompression(call, share);
   const watchUnsent = countAnswerBytes(stream, share, closeConnection);
   stream.once('close', () => {
     share.close();
@@ -146,6 +148,20 @@ export function boundCall(
     });
   };
   return refusal;
+}
+
+/** grpc-js continues to decompress a request after its call has ended, so its bytes count until then. */
+function countDecompression(call: CallInside, share: CallShare): void {
+  const decompress = call.decompressAndMaybePush;
+  if (decompress === undefined) {
+    throw new Error('grpc-js decompresses requests elsewhere now: bound-calls.ts must count that');
+  }
+  call.decompressAndMaybePush = (entry) => {
+    const isCompressed = entry.compressedMessage[0] === 1;
+    const release = isCompressed ? share.holdBytes() : undefined;
+    const done = decompress.call(call, entry);
+    return release === undefined ? done : done.finally(release);
+  };
 }
 
 /** A refused call stays open while its client reads nothing, so further chunks must not wait in it. */

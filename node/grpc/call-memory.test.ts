@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { GetRequest, SetRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
@@ -11,12 +12,13 @@ const mebibyte = 2 ** 20;
 const key = Buffer.from('k');
 
 /** A call of a hostile client: it sends bytes when the test wants, and reads nothing. */
-function open(session: ClientHttp2Session, method: string) {
+function open(session: ClientHttp2Session, method: string, headers: Record<string, string> = {}) {
   const stream = session.request({
     ':method': 'POST',
     ':path': `/rdb.v1.KeyValue/${method}`,
     'content-type': 'application/grpc',
     te: 'trailers',
+    ...headers,
   });
   stream.on('error', () => undefined);
   stream.pause();
@@ -109,5 +111,20 @@ describe('memory of gRPC calls', () => {
     compressed.writeUInt32BE(20_000, 1);
     open(session, 'Set').write(compressed);
     while (harness.server.callBytes() < 5_000_000) await new Promise(setImmediate);
+  });
+
+  it('counts a compressed request until it is decompressed, even if its call has ended', async () => {
+    const message = frame(gzipSync(Buffer.alloc(4 * mebibyte)));
+    message[0] = 1;
+    const stream = open(session, 'Set', { 'grpc-encoding': 'gzip' });
+    stream.write(message);
+    const { server } = harness;
+    while (server.callBytes() < 3 * mebibyte) await new Promise(setImmediate);
+    stream.close(constants.NGHTTP2_CANCEL);
+    // zlib needs a turn of the event loop for each 16 KiB, and the ping only a few.
+    await new Promise((resolve) => session.ping(resolve));
+    await new Promise((resolve) => session.ping(resolve));
+    expect(server.callBytes()).to.be.above(3 * mebibyte);
+    while (server.callBytes() > 100_000) await new Promise(setImmediate);
   });
 });
