@@ -111,7 +111,7 @@ const cases: readonly [string, (harness: Harness) => void, read: string, write: 
     'led elsewhere',
   ],
   ['is taking over', publish({ role: 'starting' }), 'not serving', 'not serving'],
-  ['has no promise left', publish({ ...leader, readUntilMs: 100 }), 'not serving', 'runs'],
+  ['has no promise left', publish({ ...leader, readUntilMs: 100 }), 'not serving', 'not serving'],
   ['may not write yet', publish({ ...leader, writable: false }), 'runs', 'not serving'],
   [
     'has too few replicas',

@@ -3,7 +3,7 @@ import { describe, it } from 'mocha';
 import { commands } from '../engine/redis-commands.ts';
 import { accepted, makers } from '../engine/testing/accepted-commands.ts';
 import { frame, type Harness, lead, makeHarness, run } from '../engine/testing/engine-harness.ts';
-import { Stop } from '../engine/types.ts';
+import { ParkReason, Stop } from '../engine/types.ts';
 import { ScriptRunner } from './script-runner.ts';
 import { makeScriptMemory } from './shared-scripts.ts';
 
@@ -22,6 +22,26 @@ const reads = [
   'XINFO CONSUMERS {t}k g',
 ].map((line) => line.split(' '));
 
+const writeNames = commands
+  .filter(({ flags, keys }) => flags.includes('write') && keys.length > 0)
+  .map(({ name }) => name);
+
+/** On some keys, each of these changes nothing, so no commit would confirm its reply. */
+const writes = [
+  ...Object.values(accepted)
+    .flat()
+    .filter((line) => writeNames.includes(line.split(' ')[0] ?? '')),
+  ...[
+    'DEL {t}k',
+    'UNLINK {t}k',
+    'PERSIST {t}k',
+    'EXPIRE {t}k 9 XX',
+    'SETNX {t}k x',
+    'SET {t}k x NX',
+  ],
+  ...['MSETNX {t}k x', 'RENAME {t}y {t}x', 'RENAMENX {t}k {t}k', 'COPY {t}y {t}x'],
+].map((line) => line.split(' '));
+
 function makeScripted(): Harness {
   const harness = makeHarness({ shards: 1 });
   new ScriptRunner({
@@ -31,15 +51,21 @@ function makeScripted(): Harness {
   return harness;
 }
 
-/** The command must park in its first call, and get its reply with the next promise. */
-function expectToPark(harness: Harness, words: readonly string[], label = words.join(' ')): string {
+/** The command must wait for a promise, and not for an element or another writer. */
+function expectWaiting(harness: Harness, words: readonly string[], label = words.join(' ')): void {
   const { engine, connection } = harness;
   engine.publish(0, { role: 'leader', epoch: 1, generation: 1, readUntilMs: 100, writable: true });
   const bytes = frame(...words);
   engine.input.set(bytes);
   const stop = engine.execute(connection, engine.input.byteOffset, 0, bytes.length, 0, 1e6, 200);
   expect([stop, engine.result.outputEnd], label).to.deep.equal([Stop.Park, 0]);
+  expect(engine.result.reason, label).to.equal(ParkReason.NotServing);
   lead(engine, 0);
+}
+
+/** The command must park in its first call, and get its reply with the next promise. */
+function expectToPark(harness: Harness, words: readonly string[], label = words.join(' ')): string {
+  expectWaiting(harness, words, label);
   const reply = run(harness, words);
   expect(reply, label).to.not.equal('');
   return reply;
@@ -53,6 +79,24 @@ describe('a leader whose promise has ended', () => {
 
   const states = { ...makers, 'missing key': 'PING', 'long string': 'SETRANGE {t}k 900000 x' };
   for (const [state, maker] of Object.entries(states)) {
+    it(`parks each write of a ${state}, also in transactions and scripts`, () => {
+      const harness = makeScripted();
+      const reset = () => {
+        run(harness, ['DEL', '{t}k', '{t}x', '{t}y']);
+        run(harness, maker.split(' '));
+      };
+      for (const words of writes) {
+        reset();
+        expectWaiting(harness, words);
+        reset();
+        expectWaiting(harness, ['EVAL', 'return redis.pcall(unpack(ARGV))', '1', '{t}k', ...words]);
+        reset();
+        run(harness, ['MULTI']);
+        run(harness, words);
+        expectToPark(harness, ['EXEC'], `EXEC of ${words.join(' ')}`);
+      }
+    });
+
     it(`parks each read of a ${state}, also in transactions and scripts`, () => {
       const harness = makeScripted();
       run(harness, maker.split(' '));

@@ -25,6 +25,7 @@ export const profileOf: Readonly<Record<BreakableRule, ProfileName>> = {
   'promise-without-margin': 'drifts',
   'promise-of-suspended': 'suspensions',
   'read-unchecked': 'partitions',
+  'write-unchecked': 'no-ops',
   'read-cached': 'partitions',
   'read-across-leaderships': 'pauses',
   'campaign-unexpired': 'partitions',

@@ -56,6 +56,8 @@ export interface Profile {
   readonly astray: number;
   readonly reads: number;
   readonly slowReadMs: number;
+  /** Share of reads that are conditional writes without an effect. */
+  readonly unchanged?: number;
   /** Share of reads that any replica can serve. */
   readonly anyReplica: number;
   /**

@@ -136,6 +136,16 @@ export const profiles = {
     lost: 0,
     late: 0,
   },
+  /** Conditional writes change nothing in the copy of a replaced leader. */
+  'no-ops': {
+    ...aimed,
+    faults: { 'isolate-leader': 0.04, 'pause-leader': 0.05 },
+    isolateDeposed: 0.5,
+    unchanged: 0.8,
+    reads: 0.8,
+    astray: 0.5,
+    keys: 1,
+  },
   /** Reads from any replica, while the leader is isolated and another one takes over. */
   replicas: {
     ...aimed,

@@ -37,6 +37,8 @@ export interface ClientOptions {
    * them.
    */
   readonly removals: number;
+  /** Share of reads that are conditional writes without an effect. */
+  readonly unchanged?: number;
   /** Share of writes that increment. */
   readonly increments: number;
   /** Share of lost answers to writes, and the longest time until a client repeats its request. */
@@ -101,6 +103,7 @@ export class Clients {
   #operate(session: SessionClient | undefined, then: () => void): void {
     const { random } = this.#cluster.world;
     const { keys, reads, anyReplica, slowReadMs, increments, removals } = this.#options;
+    const { unchanged = 0 } = this.#options;
     const shard = Math.floor(random() * this.#cluster.options.shards);
     if (removals > 0 && random() < removals) {
       this.#setOrRemove(shard);
@@ -116,7 +119,9 @@ export class Clients {
       } else {
         const target = this.#target(shard, key);
         const slowMs = random() < 0.2 ? random() * slowReadMs : 0.1;
-        if (target !== undefined) this.read(target, shard, key, slowMs);
+        const isWrite = unchanged > 0 && random() < unchanged;
+        if (target !== undefined && isWrite) this.#writeUnchanged(target, shard, key);
+        else if (target !== undefined) this.read(target, shard, key, slowMs);
       }
       then();
     } else {
@@ -159,6 +164,15 @@ export class Clients {
         if (answer !== undefined) this.#sawValue(history, key, answer.value, startMs);
       }),
     );
+  }
+
+  #writeUnchanged(target: Process, shard: number, key: string): void {
+    const startMs = this.#cluster.world.clock.nowMs;
+    const history = this.#cluster.history(shard, key);
+    this.#reach(target, () => {
+      const answer = target.server.writeUnchanged(shard, key);
+      if (answer !== undefined) this.#sawValue(history, key, answer.value, startMs);
+    });
   }
 
   /** The read counts as if it had begun when the data was certainly fresh. */

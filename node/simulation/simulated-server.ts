@@ -90,6 +90,20 @@ export class SimulatedServer {
     });
   }
 
+  /** A conditional write that changes nothing, such as `SET … NX GET`. It makes no batch, and replies at once. */
+  writeUnchanged(root: number, key: string): { value: string | undefined } | undefined {
+    const shard = this.#engine.shardOf(root, key);
+    const serving = this.#engine.serving(shard);
+    if (serving.role !== 'leader' || !serving.writable) return undefined;
+    if (!this.#hasPromisesToWrite(serving.readUntilMs)) return undefined;
+    return { value: this.#engine.data(shard).get(key)?.value };
+  }
+
+  #hasPromisesToWrite(untilMs: number): boolean {
+    const { nowMs, cluster } = this.#process;
+    return nowMs < untilMs || cluster.world.broken === 'write-unchecked';
+  }
+
   /**
    * Reads the copy of a follower. The value contains every write that was acknowledged before
    * `asOfMs`, a time of this node's clock.
@@ -150,6 +164,7 @@ export class SimulatedServer {
       done(refusal);
       return true;
     }
+    if (!this.#hasPromisesToWrite(serving.readUntilMs)) return false;
     if (needsMemory && (serving.refuseMemory === true || full)) {
       done(refusal);
       return true;

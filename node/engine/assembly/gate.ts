@@ -131,7 +131,8 @@ export function admitWrite(thread: Thread, shard: Shard): i32 {
 
 function openForWriting(thread: Thread, shard: Shard): i32 {
   if (refusesOf(shard) & REFUSES_WRITES) return TOO_FEW_REPLICAS;
-  if (!mayWrite(shard)) return NOT_SERVING;
+  // A write that changes nothing gets no commit, so its reply is that of a read (rule: write-unchecked).
+  if (!mayWrite(shard) || thread.monotonicMs >= readUntilOf(shard)) return NOT_SERVING;
   return holdsMutex(thread, shard) ? MAY_RUN : openShard(thread, shard);
 }
 

@@ -28,6 +28,7 @@ export const breakableRules = {
     'the leader subtracts 5 % and 10 ms from a promise, because clocks differ',
   'promise-of-suspended': 'promises from before a suspension of the host do not count',
   'read-unchecked': 'a read needs unexpired promises of all others in maximal',
+  'write-unchecked': 'a write needs the same promises, because it can change nothing',
   'read-cached': 'promises are compared with the clock after the read began',
   'read-across-leaderships': 'a read ends with the leadership in which it began',
   'campaign-unexpired': 'a campaign waits until every promise given has run out',
