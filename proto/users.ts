@@ -74,7 +74,7 @@ function parseUser(given: unknown): UserRights | string {
   const level = accessLevels.find((one) => one === access);
   if (level === undefined) return `access of user ${name}: ${accessLevels.join(', ')}`;
   if (!Array.isArray(keys) || keys.length > userLimits.patternsMax || !keys.every(isKeyPattern)) {
-    return `keys of user ${name}: up to ${userLimits.patternsMax} patterns without spaces and with at most one *`;
+    return `keys of user ${name}: up to ${userLimits.patternsMax} patterns of ASCII characters, without spaces and with at most one *`;
   }
   if (database === undefined) return { name, access: level, keys };
   return isDatabase(database)
