@@ -31,12 +31,14 @@ export function buildNextStatefulSet(
   if (findBlockingNode(nodes, template)?.blocksOthers !== true || areVolumesNeeded(context)) {
     return buildStatefulSet(cluster, { template, replicas, persistence: resolved.persistence });
   }
-  const inMemory = { ...context, resolved: { ...resolved, persistence: undefined } };
-  return buildStatefulSet(cluster, {
-    template: templateOf(inMemory, imageOf(context)),
-    replicas,
-    persistence: undefined,
-  });
+  const interim = interimTemplateOf(context);
+  return buildStatefulSet(cluster, { template: interim, replicas, persistence: undefined });
+}
+
+/** The template of missing pods while older ones have no volumes yet. */
+export function interimTemplateOf(context: Context): PodTemplate {
+  const inMemory = { ...context, resolved: { ...context.resolved, persistence: undefined } };
+  return templateOf(inMemory, imageOf(context));
 }
 
 /** Returns undefined while there is no StatefulSet with the wanted claims. */

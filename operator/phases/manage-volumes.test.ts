@@ -186,6 +186,20 @@ describe('the volumes of a cluster', () => {
     expect(world.eventReasons()).not.to.include('ShardsReset');
   });
 
+  it('are turned on by the same change that corrects a mistyped image', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.kubernetes.brokenImages.add('typo');
+    world.editSpec({ image: 'typo' });
+    await world.settle();
+    world.editSpec({ image: 'corrected', persistence });
+    await world.settle(100);
+    for (const pod of world.list(resourceTypes.Pod)) {
+      expect(usesVolume(pod.spec), pod.metadata.name).to.equal(true);
+    }
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
   it('keep the old StatefulSet while the API server would refuse the new one', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

@@ -9,6 +9,7 @@ import { annotations } from '../object-names.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { interimTemplateOf } from './apply-statefulset.ts';
 import { confirmSurvival } from './confirm-survival.ts';
 import { findNodeToMount } from './mount-needed-volumes.ts';
 import { canRecreatePod, recreatePod } from './recreate-pod.ts';
@@ -23,6 +24,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
     template,
     accepted,
     copiesMin: leastCopies(context),
+    interimHash: () => interimTemplateOf(context).hash,
   });
   const replacement =
     planned.kind === 'evacuate' && findings.placement?.stuckEvacuation !== undefined

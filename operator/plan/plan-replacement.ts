@@ -51,6 +51,8 @@ interface ReplacementOptions {
   readonly accepted: boolean;
   /** Copies that each shard needs before a pod is replaced. Default: `replicationFactor`. */
   readonly copiesMin?: number;
+  /** Returns the hash of the template that a pod gets while an earlier one blocks its volume. */
+  readonly interimHash?: () => string;
 }
 
 interface Rollout extends ReplacementOptions {
@@ -117,7 +119,7 @@ function planNextPod(observed: Observed, rollout: Rollout): Replacement {
   const { blocking, isCutOff, names: outdated } = rollout;
   const candidates = blocking === undefined ? rollout.outdated : [blocking.node];
   // The missing copies of a pod that is not ready can need the new template, for example more memory.
-  const idle = candidates.find(
+  const idle = [...candidates, ...findRepairableNodes(rollout)].find(
     ({ pod, name }) =>
       !isReady(pod) && (!holdsCopy(observed, name) || (!isCutOff && isSpare(observed, name))),
   );
@@ -127,6 +129,13 @@ function planNextPod(observed: Observed, rollout: Rollout): Replacement {
   const node = idle ?? queue.find((one) => !isNodeNeeded(observed, one));
   if (node !== undefined) return { kind: 'replace', node, outdated };
   return planServingPod(observed, rollout, queue);
+}
+
+/** A pod behind a blocking one can't get its volume yet. But it can get the rest of the spec, such as a corrected image. */
+function findRepairableNodes({ blocking, outdated, interimHash }: Rollout): ObservedNode[] {
+  const hash = blocking && interimHash?.();
+  if (hash === undefined) return [];
+  return outdated.filter(({ pod }) => pod && annotationOf(pod, annotations.templateHash) !== hash);
 }
 
 /** Replaces a pod of the queue only if its data is safe, or if a person has accepted the loss. */
