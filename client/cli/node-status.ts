@@ -52,7 +52,9 @@ export function withoutLostLeaders(topology: Topology, nodes: readonly NodeStatu
     });
     const isLost =
       answers.some(({ node }) => node === shard.leader) && !answers.some(({ leads }) => leads);
-    return isLost ? { ...shard, leader: undefined } : shard;
+    if (!isLost) return shard;
+    const hasData = (node: string) => node !== shard.leader || holdsKeys(nodes, node, shard.shard);
+    return { ...shard, leader: undefined, inSync: shard.inSync.filter(hasData) };
   });
   return { ...topology, shards };
 }
@@ -94,20 +96,30 @@ export function keysOf(stats: NodeStats): bigint {
   return stats.shards.reduce((sum, { keys }) => sum + keys, 0n);
 }
 
+const holdsKeys = (nodes: readonly NodeStatus[], name: string, shard: number): boolean =>
+  nodes
+    .find(({ node }) => node.name === name)
+    ?.stats?.shards.some((one) => one.shard === shard && one.keys > 0n) ?? false;
+
+/** Counts the shards of a node in a topology. */
+export function countShards(
+  { shards }: Topology,
+  { name }: TopologyNode,
+): Pick<NodeStatus, 'leads' | 'replicas' | 'inSync'> {
+  const held = shards.filter(({ assigned, inSync }) => [...assigned, ...inSync].includes(name));
+  return {
+    leads: shards.filter(({ leader }) => leader === name).length,
+    replicas: held.length,
+    inSync: held.filter(({ inSync }) => inSync.includes(name)).length,
+  };
+}
+
 async function nodeStatus(
   client: Client,
   topology: Topology,
   { node, timeoutMs }: { node: TopologyNode; timeoutMs: number },
 ): Promise<NodeStatus> {
-  const held = topology.shards.filter(
-    ({ assigned, inSync }) => assigned.includes(node.name) || inSync.includes(node.name),
-  );
-  const base = {
-    node,
-    leads: topology.shards.filter(({ leader }) => leader === node.name).length,
-    replicas: held.length,
-    inSync: held.filter(({ inSync }) => inSync.includes(node.name)).length,
-  };
+  const base = { node, ...countShards(topology, node) };
   if (node.grpc === undefined) {
     return { ...base, stats: undefined, problem: 'its address is unknown' };
   }

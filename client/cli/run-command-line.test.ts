@@ -197,6 +197,7 @@ describe('rdb', () => {
       const { out, code } = await rdb(['status'], { environment });
       expect(code).to.equal(exitCodes.failed);
       expect(out).to.contain('shards 6/8 with a leader, 6/8 with all copies in sync');
+      expect(out).to.match(/fake-2 .* 0 +6\/8 /);
     });
 
     it('counts an assigned copy that is not in sync', async () => {

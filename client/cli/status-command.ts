@@ -14,6 +14,7 @@ import {
 } from './copy-progress.ts';
 import { type ExitCode, exitCodes } from './exit-codes.ts';
 import {
+  countShards,
   isWhole,
   keysOf,
   type NodeStatus,
@@ -59,8 +60,9 @@ async function readStatus(
   timeoutMs: number,
   before?: ProgressSample,
 ): Promise<{ readonly status: Status; readonly code: ExitCode }> {
-  const nodes = await nodeStatuses(client, client.topology(), timeoutMs);
-  const topology = withoutLostLeaders(client.topology(), nodes);
+  const answers = await nodeStatuses(client, client.topology(), timeoutMs);
+  const topology = withoutLostLeaders(client.topology(), answers);
+  const nodes = answers.map((one) => ({ ...one, ...countShards(topology, one.node) }));
   const led = topology.shards.filter(({ leader }) => leader !== undefined).length;
   const timeMs = performance.now();
   const copies = copiesUnderWay(topology, nodes, { nowMs: timeMs, before });
