@@ -252,6 +252,24 @@ describe('a long command', () => {
     finish(harness, other);
   });
 
+  it('waits as a whole if the promises end, and so does the command behind it', () => {
+    const { harness, other } = makeFilled(kind);
+    const { engine, connection } = harness;
+    const bytes = Buffer.concat([frame('HDEL', 'k', ...named), frame('DEL', 'missing')]);
+    const execute = (monotonicMs: number) => {
+      engine.input.set(bytes);
+      const { byteOffset } = engine.input;
+      return engine.execute(connection, byteOffset, 0, bytes.length, 0, nowMs, monotonicMs);
+    };
+    const serving = { role: 'leader', epoch: 1, generation: 1, writable: true } as const;
+    engine.publish(0, { ...serving, readUntilMs: 500 });
+    expect(execute(100)).to.equal(Stop.OutputFull);
+    expect([execute(500), engine.result.reason]).to.deep.equal([Stop.Park, ParkReason.NotServing]);
+    lead(engine, 0);
+    expect(run(other, ['HLEN', 'k'])).to.equal(`:${membersMax}\r\n`);
+    expect(run(other, ['SET', 'free', '1'])).to.equal('+OK\r\n');
+  });
+
   it('is one batch of a replicated shard', () => {
     const { harness, other } = makeFilled(kind);
     const { engine } = other;

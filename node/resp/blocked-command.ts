@@ -65,10 +65,12 @@ export class BlockedCommand implements WaitingClient {
 
   retry(): void {
     if (!this.#storeReplacement()) return;
-    const { engine, waiting } = this.#context;
+    const { clock, engine, waiting } = this.#context;
     const serving = engine.serving(engine.shardOfSlot(this.slot));
     // The attempt could only fail, and some consumers stop for good at their first error.
-    const refusesWrites = serving.role === 'leader' && !serving.writable;
+    const refusesWrites =
+      serving.role === 'leader' &&
+      (!serving.writable || serving.readUntilMs <= clock.monotonicMs());
     if (refusesWrites && engine.arrivals(this.slot) === this.seen) waiting.wait(this);
     else this.#owner.retryParked();
   }

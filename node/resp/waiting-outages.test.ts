@@ -33,6 +33,18 @@ for (const name of ['direct', 'any']) {
       expect(await patient.line()).to.equal('*2');
     });
 
+    if (name === 'direct') {
+      it('continues to wait, and keeps its time-out, while the leader has no promises', async () => {
+        await using served = await serve();
+        const { engine, statistics, connect } = served;
+        await using client = await connect();
+        client.command('BLPOP', 'a', '1.2');
+        while (statistics.sum('blockedClients') < 1) await nextTurn();
+        engine.publish(0, { ...leader, writable: true, readUntilMs: 0 });
+        expect(await client.line()).to.equal('*-1');
+      });
+    }
+
     for (const command of ['BLPOP a 0', 'WAIT 9 0']) {
       it(`ends if its client breaks off with unread input: ${command}`, async () => {
         await using served = await serve();

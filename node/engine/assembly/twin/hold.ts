@@ -8,12 +8,13 @@
  * A hold is *released*, which undoes all slices, if
  * - the connection is closed, or can't continue in the next event-loop turn (node/resp/command-runner.ts),
  * - a slice fails or has to wait,
- * - the leadership ends,
+ * - the leadership or the promises end,
  * - its thread is busy for longer than HOLD_MS_MAX. Then the next writer releases the hold.
  * After a release, the command begins again.
  */
 import { HOLD_MS_MAX } from '../generated/constants';
 import { Thread } from '../arena-layout';
+import { readUntilOf } from '../control';
 import { toReference } from '../memory/references';
 import { lockWaiting, tryLock, unlock, unlockHeld, unlockUnchanged, wakeWaiting } from './lock';
 import { addressOfShard, Shard, STATE_HELD, STATE_OPEN } from './shard';
@@ -54,7 +55,9 @@ export function continueHold(thread: Thread, shard: Shard, connection: usize): i
     unlockUnchanged(shard);
     return HOLD_LOST;
   }
-  if (atomic.load<u32>(addressOfShard(shard)) != shard.batchLeadership) {
+  // Commands behind the last slice find the shard open, so the gate doesn't check their promise (rule: write-unchecked).
+  const hasPromise = thread.monotonicMs < readUntilOf(shard);
+  if (!hasPromise || atomic.load<u32>(addressOfShard(shard)) != shard.batchLeadership) {
     undoCall(thread, shard);
     unlock(shard);
     return HOLD_LOST;
