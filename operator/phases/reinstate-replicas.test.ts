@@ -4,8 +4,6 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
-import { observeCluster } from '../observe-cluster.ts';
-import { holdsCopy } from '../plan/plan-replacement.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
 
@@ -99,12 +97,19 @@ describe('a shard with eligible replicas and one last member', () => {
 
   it('lets their pods be evicted only while that member serves', async () => {
     const last = await shrinkSet('Hold', { shards: 1 });
-    const other = nodes.find((one) => one !== last) ?? '';
-    const isHeld = async () => holdsCopy(await observeCluster(world.view, world.cluster), other);
-    expect(await isHeld()).to.equal(false);
+    const readBudget = () => JSON.stringify(world.list(resourceTypes.PodDisruptionBudget));
+    expect(readBudget()).to.contain('NotIn');
     world.kubernetes.removePod(last);
     await world.settle();
-    expect(await isHeld()).to.equal(true);
+    expect(readBudget()).to.not.contain('NotIn');
+  });
+
+  it('keeps their pods during a rollout, even if they are not ready', async () => {
+    const last = await shrinkSet('Hold', { shards: 1 });
+    for (const node of nodes.filter((one) => one !== last)) world.kubernetes.breakPod(node);
+    world.editSpec({ image: 'next' });
+    await world.settle();
+    expect(world.eventReasons()).to.not.include('ReplacingNode');
   });
 
   it('stops waiting for them 30 s after their pods have vanished', async () => {

@@ -15,7 +15,6 @@ import { decideRestart, needsEligible } from './restart-lost-shards.ts';
 export async function reinstateReplicas(context: Context): Promise<void> {
   const { observed, findings, tools, nowMs } = context;
   const losses = findLosses(observed, { history: tools.history, nowMs });
-  await removeEndedReplicas(context, losses);
   const reinstated = losses.filter(
     (loss) => needsEligible(context, loss) && !findings.livingShards.has(loss.shard),
   );
@@ -27,6 +26,7 @@ export async function reinstateReplicas(context: Context): Promise<void> {
     findings.heldShards.add(loss.shard);
     findings.heldEligible.add(loss.shard);
   });
+  await removeEndedReplicas(context, losses);
 }
 
 /**

@@ -7,6 +7,7 @@
  *
  * No pod may go while a node is cut off from the API server, because hand-overs need it.
  */
+import { listHolders } from '@r-db/proto/leases.ts';
 import { type NewCondition, namesText, newCondition, rangesText } from '../condition-format.ts';
 import { limits } from '../limits.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
@@ -14,7 +15,7 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
-import { holdsCopy, holdsOnlyCopy } from './plan-replacement.ts';
+import { holdsOnlyCopy } from './plan-replacement.ts';
 import { isReady } from './pod-health.ts';
 import { remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
@@ -116,8 +117,18 @@ function planEvictionsOfReadyPods(observed: Observed, tight: readonly number[]):
   });
   const blockers = [...new Set(lagging)].sort();
   // The drain of a faulty host can be the repair.
-  const exempt = blockers.filter((node) => !holdsCopy(observed, node));
+  const exempt = blockers.filter((node) => !isCopyNeeded(observed, node));
   return { maxUnavailable: shards.length > 0 ? 0 : 1, blockers, shards, exempt };
+}
+
+/** True for a member of an in-sync set, and for an eligible replica of a shard that no member serves. */
+function isCopyNeeded(observed: Observed, node: string): boolean {
+  const copies = copiesOf(observed);
+  return [...observed.shards].some(([shard, { content }]) => {
+    if (content === undefined) return true;
+    const holders = copies(shard).inSync.size > 0 ? content.inSync : listHolders(content);
+    return holders.some((one) => one.node === node);
+  });
 }
 
 /**

@@ -9,7 +9,7 @@ import { usesVolume } from '../specs/volumes.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
 import { isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
-import { type Copies, copiesOf, findUnderReplicated } from './serving-copies.ts';
+import { copiesOf, findUnderReplicated } from './serving-copies.ts';
 
 export type Replacement =
   /** Every pod has the wanted template. */
@@ -240,21 +240,11 @@ function inOrder(observed: Observed, nodes: readonly ObservedNode[]): ObservedNo
   );
 }
 
-/**
- * True if the node is in an in-sync set, or eligible in a shard that no member serves. Also true if a
- * Lease can't be parsed, for safety.
- */
+/** True if the node is in an in-sync set, or eligible. Also true if a Lease can't be parsed, for safety. */
 export function holdsCopy(observed: Observed, node: string): boolean {
-  const copies = copiesOf(observed);
-  return [...observed.shards].some(
-    ([shard, { content }]) => content === undefined || countsOn(content, copies(shard), node),
+  return [...observed.shards.values()].some(
+    ({ content }) => content === undefined || listHolders(content).some((one) => one.node === node),
   );
-}
-
-/** While a member serves, the replacement of an eligible pod can be the repair. */
-function countsOn(content: ShardLeaseContent, serving: Copies, node: string): boolean {
-  const holders = serving.inSync.size > 0 ? content.inSync : listHolders(content);
-  return holders.some((one) => one.node === node);
 }
 
 /** True if each shard that is in sync on a node has all its other copies on nodes that serve. */
@@ -263,7 +253,7 @@ export function isSpare(observed: Observed, node: string): boolean {
   const copies = copiesOf(observed);
   return [...observed.shards].every(([shard, { content }]) => {
     if (content === undefined) return false;
-    if (!countsOn(content, copies(shard), node)) return true;
+    if (listHolders(content).every((one) => one.node !== node)) return true;
     const { inSync } = copies(shard);
     return content.assignment.filter((one) => one !== node && inSync.has(one)).length >= othersMin;
   });
