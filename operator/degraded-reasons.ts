@@ -29,7 +29,8 @@ export const degradedReasons = {
   },
   DataLossHeld: {
     status: true,
-    meaning: 'Some shards have lost every copy, and totalLoss is Hold.',
+    meaning:
+      'Some shards have lost every copy in sync, and totalLoss is Hold. The message names those whose data other nodes still have.',
     action:
       'Bring back the nodes that the message names. If the data can not come back, set the annotation rdb.dev/accept-data-loss to the shards in the message.',
   },

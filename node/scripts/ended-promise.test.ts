@@ -7,9 +7,12 @@ import { ParkReason, Stop } from '../engine/types.ts';
 import { ScriptRunner } from './script-runner.ts';
 import { makeScriptMemory } from './shared-scripts.ts';
 
-const names = commands
-  .filter(({ flags, keys }) => flags.includes('readonly') && keys.length > 0)
-  .map(({ name }) => name);
+const listNames = (flag: 'readonly' | 'write'): string[] =>
+  commands
+    .filter(({ flags, keys }) => flags.includes(flag) && keys.length > 0)
+    .map(({ name }) => name);
+const names = listNames('readonly');
+const writeNames = listNames('write');
 
 const reads = [
   ...Object.values(accepted)
@@ -21,10 +24,6 @@ const reads = [
   ].map((start) => `${start} {t}k`),
   'XINFO CONSUMERS {t}k g',
 ].map((line) => line.split(' '));
-
-const writeNames = commands
-  .filter(({ flags, keys }) => flags.includes('write') && keys.length > 0)
-  .map(({ name }) => name);
 
 /** On some keys, each of these changes nothing, so no commit would confirm its reply. */
 const writes = [

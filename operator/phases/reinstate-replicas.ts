@@ -31,7 +31,7 @@ export async function reinstateReplicas(context: Context): Promise<void> {
 
 /**
  * A leader can't see that the process of an unreachable host has ended, and would wait for it until its
- * next pod runs. To remove an eligible replica is always safe, so the cache is enough.
+ * next pod runs. A stale cache can remove a living replica, and the shard then depends on its last member.
  */
 async function removeEndedReplicas(context: Context, losses: readonly Loss[]): Promise<void> {
   const { observed, findings, tools, nowMs } = context;

@@ -36,7 +36,7 @@ export async function restartLostShards(context: Context): Promise<void> {
   });
 }
 
-/** Whether `reinstateReplicas` decides about this shard. */
+/** True if no stored copy continues, but an eligible replica can. Such a shard must not restart empty. */
 export const needsEligible = ({ findings }: Context, { shard, hasEligible }: Loss): boolean =>
   hasEligible && !findings.recoveringShards.has(shard);
 

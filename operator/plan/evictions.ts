@@ -92,8 +92,10 @@ function planEvictionsOfCopies(
   const copies = copiesOf(observed);
   const tight = [...observed.shards].flatMap(([shard, { content }]) => {
     const inSync = copies(shard).inSync.size;
-    // If a Lease can't be parsed, it is unknown which nodes have the data. Eligible replicas can be the last copies.
-    if (content === undefined || content.eligible !== undefined) return [shard];
+    // If a Lease can't be parsed, it is unknown which nodes have the data.
+    if (content === undefined) return [shard];
+    // Even without a serving member, these replicas have the data.
+    if (content.eligible !== undefined) return [shard];
     return inSync > 0 && inSync <= needed ? [shard] : [];
   });
   if (away.length === 0) return planEvictionsOfReadyPods(observed, tight);

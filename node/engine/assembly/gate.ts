@@ -131,9 +131,15 @@ export function admitWrite(thread: Thread, shard: Shard): i32 {
 
 function openForWriting(thread: Thread, shard: Shard): i32 {
   if (refusesOf(shard) & REFUSES_WRITES) return TOO_FEW_REPLICAS;
-  // A write that changes nothing gets no commit, so its reply is that of a read (rule: write-unchecked).
-  if (!mayWrite(shard) || thread.monotonicMs >= readUntilOf(shard)) return NOT_SERVING;
+  if (!mayWrite(shard) || !hasPromisesToWrite(thread, shard)) return NOT_SERVING;
   return holdsMutex(thread, shard) ? MAY_RUN : openShard(thread, shard);
+}
+
+/** A write that changes nothing gets no commit. So it needs the same promises as a read (rule: write-unchecked). */
+// @ts-ignore: decorator
+@inline
+export function hasPromisesToWrite(thread: Thread, shard: Shard): bool {
+  return thread.monotonicMs < readUntilOf(shard);
 }
 
 function whyNotLeading(shard: Shard): i32 {

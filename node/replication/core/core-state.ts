@@ -258,7 +258,7 @@ export interface CampaignRead {
 export interface InSyncSets {
   readonly maximal: ReadonlySet<Incarnation>;
   readonly minimal: ReadonlySet<Incarnation>;
-  /** All that the Lease can list as eligible replicas. */
+  /** The eligible replicas of the confirmed Lease, and of all unresolved edits. */
   readonly eligible: ReadonlySet<Incarnation>;
   readonly mayNameOtherLeader: boolean;
 }

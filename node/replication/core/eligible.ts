@@ -21,8 +21,8 @@ export function recordEligible(state: State, base: CurrentLease, edit: LeaseEdit
 }
 
 /**
- * Returns the replicas that are eligible after an edit. To omit one is always safe. To list one is
- * safe because nothing commits from then on (rule: commit-past-eligible).
+ * Returns the replicas that are eligible after an edit. An omitted one only loses its protection. A listed
+ * one stays complete, because nothing commits from then on (rule: commit-past-eligible).
  */
 export function chooseEligible(state: State, base: CurrentLease, edit: LeaseEdit): Incarnation[] {
   const isSameData = edit.generation === base.generation && base.inSync.length > 0;
@@ -33,7 +33,7 @@ export function chooseEligible(state: State, base: CurrentLease, edit: LeaseEdit
   if (running.length >= Math.min(minInSync(state), limits.membersWithoutEligible)) return [];
   if (blocksSplit(state, base)) return [];
   const removed = base.inSync.filter(
-    (one) => !edit.inSync.includes(one) && hasCopy(state, base, one),
+    (one) => !edit.inSync.includes(one) && isCopyCertain(state, base, one),
   );
   const staying = (base.eligible ?? []).filter((one) => !edit.inSync.includes(one));
   return [...new Set([...staying, ...removed])].filter((one) => mayKeepCopy(state, one));
@@ -46,7 +46,7 @@ function blocksSplit(state: State, { eligible = [] }: CurrentLease): boolean {
 }
 
 /** Until the first commit of a new shard, a member can lack a copy (rule: campaign-without-copy). */
-function hasCopy(state: State, { leader }: CurrentLease, member: Incarnation): boolean {
+function isCopyCertain(state: State, { leader }: CurrentLease, member: Incarnation): boolean {
   const { log, splitSequence, leadership } = state;
   if (splitSequence === undefined || log.applied.sequence > splitSequence) return true;
   return member === leader || leadership?.progress.get(member)?.held !== undefined;
@@ -64,7 +64,7 @@ function mayKeepCopy(state: State, one: Incarnation): boolean {
  * All members have ended, so the eligible replicas return to the set. One of them then campaigns. The
  * ended members stay, because their volumes can be needed if none does.
  */
-export function reinstateEligible(lease: CurrentLease): Intent {
+export function proposeReinstatement(lease: CurrentLease): Intent {
   const inSync = [...new Set(listHolders(lease))];
   return { base: lease, edit: { ...noEdit(lease), cause: 'Reinstate', leader: undefined, inSync } };
 }

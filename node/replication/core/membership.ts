@@ -15,7 +15,7 @@ import type { CurrentLease } from './lease.ts';
 import { limits } from './limits.ts';
 import { mayGrow } from './split.ts';
 
-/** Removes members from the set, and eligible replicas that are of no use any more. */
+/** Removes members from the set, and eligible replicas that have ended or are no longer needed. */
 export function proposeRemoval(state: State): Intent | undefined {
   const led = ledLease(state);
   if (led === undefined) return undefined;

@@ -4,8 +4,8 @@
  *
  * One batch is in flight at a time. It commits when every member of `maximal` has acknowledged it
  * in this epoch, and when enough copies are certainly in sync. Until then the leader keeps it and
- * never drops it. A new leader first replicates inherited entries to all of `maximal`. They and splits
- * commit regardless of `minInSyncReplicas`. Nothing commits while the Lease can list eligible replicas.
+ * never drops it. A new leader first replicates inherited entries to all of `maximal`. Inherited entries and
+ * splits commit regardless of `minInSyncReplicas`. Nothing commits while the Lease can list eligible replicas.
  */
 
 import { assert } from './assert.ts';

@@ -95,7 +95,7 @@ export function mayGrow(state: State, leadership: Leadership, added: Incarnation
   if (isBroken(state, 'planned-set-too-small')) return true;
   const { child } = state;
   if (isBroken(state, 'split-unprepared') && child !== undefined) return child.leaseEpoch > 0;
-  // An eligible replica was a member when the split was appended, so the child still has it.
+  // An eligible replica was a member when the split was appended, so the set of the child contains it.
   if (hasPendingSplit(state)) return inSyncSets(state).eligible.has(added);
   if (child === undefined || hasSplit(state, child.shard)) return true;
   // This leader splits nothing any more, and the next one prepares the child again.

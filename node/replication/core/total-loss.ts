@@ -9,7 +9,7 @@
  */
 
 import { assignmentRank, emitEvent, type Intent, type State } from './core-state.ts';
-import { reinstateEligible } from './eligible.ts';
+import { proposeReinstatement } from './eligible.ts';
 import { nextEpoch, nextGeneration } from './identity.ts';
 import { type CurrentLease, noEdit } from './lease.ts';
 import { isConnected } from './replicate.ts';
@@ -22,14 +22,15 @@ export function proposeNextGeneration(state: State): Intent | undefined {
   if (lease.recoverFrom === undefined) {
     if (!haveMembersEnded(state, lease) || isOlderThanCopy(state, lease)) return undefined;
   }
+  // A living copy is better than one that this node can't load.
   if (state.hasLoadFailed && lease.eligible?.some((one) => isConnected(state, one))) {
-    return reinstateEligible(lease);
+    return proposeReinstatement(lease);
   }
   const recovery = proposeRecovery(state, lease);
   // Otherwise another node has the chosen copy.
   if (recovery !== undefined || lease.recoverFrom !== undefined) return recovery;
   // The own volume comes first, because eligible replicas can be unreachable for a long time.
-  if (lease.eligible !== undefined) return reinstateEligible(lease);
+  if (lease.eligible !== undefined) return proposeReinstatement(lease);
   if (state.totalLoss === 'Hold') {
     if (state.lossReportedFor !== lease.generation) {
       state.lossReportedFor = lease.generation;

@@ -14,7 +14,7 @@
  */
 import { HOLD_MS_MAX } from '../generated/constants';
 import { Thread } from '../arena-layout';
-import { readUntilOf } from '../control';
+import { hasPromisesToWrite } from '../gate';
 import { toReference } from '../memory/references';
 import { lockWaiting, tryLock, unlock, unlockHeld, unlockUnchanged, wakeWaiting } from './lock';
 import { addressOfShard, Shard, STATE_HELD, STATE_OPEN } from './shard';
@@ -55,9 +55,8 @@ export function continueHold(thread: Thread, shard: Shard, connection: usize): i
     unlockUnchanged(shard);
     return HOLD_LOST;
   }
-  // Commands behind the last slice find the shard open, so the gate doesn't check their promise (rule: write-unchecked).
-  const hasPromise = thread.monotonicMs < readUntilOf(shard);
-  if (!hasPromise || atomic.load<u32>(addressOfShard(shard)) != shard.batchLeadership) {
+  // Commands behind the last slice find the shard open, so `admitWrite` would admit them without promises.
+  if (!hasPromisesToWrite(thread, shard) || atomic.load<u32>(addressOfShard(shard)) != shard.batchLeadership) {
     undoCall(thread, shard);
     unlock(shard);
     return HOLD_LOST;
