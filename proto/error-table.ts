@@ -186,8 +186,7 @@ export const errorTable: Readonly<Record<ReasonName, ErrorRow>> = {
     grpc: 'DATA_LOSS',
     resp: [],
     retry: 'never',
-    meaning:
-      'The shard lost its data and started again empty after the version or token was created.',
+    meaning: 'The shard restarted after the version or token was created, empty or from a volume.',
     advice: 'Discard what you derived from the old data, and restart the scan.',
   },
   WATCH_GAP: {

@@ -14,18 +14,17 @@ import type { OperationResult } from '../engine/typed-operations.ts';
 import { ParkReason } from '../engine/types.ts';
 import type { RequestId } from '../replication/core/session-table.ts';
 import { serverLimits } from '../runtime/limits.ts';
+import { type Accepted, acceptOperation, isWrite, operationBytes } from './accept-operation.ts';
 import {
-  type Accepted,
-  acceptOperation,
-  checkRequestId,
-  isWrite,
-  operationBytes,
-} from './accept-operation.ts';
+  answerFull,
+  checkBatch,
+  generationChanged,
+  memoryFull,
+  outcomeStillOpen,
+} from './batch-errors.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import {
   answerBytesMax,
-  batchBytesMax,
-  batchOperationsMax,
   batchReadsMax,
   batchSliceAppends,
   batchSliceOperations,
@@ -33,11 +32,9 @@ import {
   firstReadsMax,
   parkMsMax,
   parkStepMsMax,
-  retryAfterMs,
 } from './limits.ts';
 import { PendingCommits } from './pending-commits.ts';
 import { Retries, requestIdOf } from './retries.ts';
-import { operationError } from './status.ts';
 import { errorResult, toWireResult } from './wire-results.ts';
 
 export interface WaitLimit {
@@ -125,27 +122,6 @@ function endOfSlice(accepted: readonly Pending[], from: number): number {
     if (accepted[to++]?.ready.operation.kind === 'append') appends++;
   }
   return to;
-}
-
-function checkBatch(batch: BatchRequest): OperationError | undefined {
-  const { operations } = batch;
-  if (operations.length > batchOperationsMax) {
-    return operationError(
-      'TOO_LARGE',
-      `the batch has ${operations.length} operations; at most ${batchOperationsMax} are allowed`,
-    );
-  }
-  if (operations.length > 1) {
-    let bytes = 0;
-    for (const { request } of operations) bytes += operationBytes(request);
-    if (bytes > batchBytesMax) {
-      return operationError(
-        'TOO_LARGE',
-        `the batch has ${bytes} bytes of keys and values; at most ${batchBytesMax} are allowed, or one operation`,
-      );
-    }
-  }
-  return checkRequestId(batch.requestId);
 }
 
 class BatchRun {
@@ -392,12 +368,14 @@ class BatchRun {
       }
       if (begun.kind !== 'run') return false;
     }
-    if (ifVersion === undefined) return true;
-    const generation = this.#generation(shard);
-    if (generation === ifVersion.generation) return true;
+    if (ifVersion === undefined || ifVersion.generation === this.#generation(shard)) return true;
     this.#abandon(one);
-    const message = `shard ${shard} lost its data and began again empty since that version was given out`;
-    this.results[one.index] = errorResult(operationError('GENERATION_CHANGED', message));
+    if (this.#hasPromises(shard)) this.results[one.index] = generationChanged(shard);
+    else {
+      // The version can be from a later leader (rule: write-unchecked).
+      held.set(one, { status: 'park', shard, reason: ParkReason.NotServing });
+      parkedShards.add(shard);
+    }
     return false;
   }
 
@@ -435,6 +413,11 @@ class BatchRun {
     return this.#context.engine.serving(shard).role === 'leader';
   }
 
+  #hasPromises(shard: number): boolean {
+    const serving = this.#context.engine.serving(shard);
+    return serving.role === 'leader' && this.#context.clock.monotonicMs() < serving.readUntilMs;
+  }
+
   /** How old the copy of this node can be. A leader's copy is current while its promises last. */
   #stalenessMs(ready: Ready): number {
     const nowMs = this.#context.clock.monotonicMs();
@@ -452,19 +435,4 @@ class BatchRun {
     this.#generations.set(shard, generation);
     return generation;
   }
-}
-
-function outcomeStillOpen(shard: number): WireResult {
-  const message = `an earlier try of the write waits for replicas of shard ${shard}: send it again to learn its outcome`;
-  return errorResult(operationError('OUTCOME_UNKNOWN', message));
-}
-
-function memoryFull(): WireResult {
-  const message = 'answers that clients have not taken use up the memory for them, try again later';
-  return errorResult(operationError('OVERLOADED', message, { retryAfterMs: retryAfterMs }));
-}
-
-function answerFull(): WireResult {
-  const message = `the answer already has ${answerBytesMax} bytes of values: ask for fewer keys at once`;
-  return errorResult(operationError('OVERLOADED', message, { retryAfterMs: 0 }));
 }

@@ -86,6 +86,19 @@ describe('KeyValue over gRPC', () => {
     expect(failure).to.include({ code: status.DATA_LOSS, reason: 'GENERATION_CHANGED' });
   });
 
+  it('does not compare generations without promises, because another leader can have a later one', async () => {
+    const { engine } = service;
+    const shard = keyToShard('a', shardCount);
+    engine.leadAll(2);
+    const { version } = await set('a', '1');
+    const replaced = { role: 'leader', epoch: 1, generation: 1, writable: true } as const;
+    engine.publish(shard, { ...replaced, readUntilMs: 0 });
+    const answer = set('a', '2', { ifVersion: version });
+    await Promise.race([engine.waiting(shard), answer]);
+    engine.leadAll(2);
+    expect(await answer).to.include({ applied: true });
+  });
+
   it('uses the new shard of a key after a split', async () => {
     const { version } = await set('a', '1');
     const { engine } = service;

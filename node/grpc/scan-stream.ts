@@ -170,7 +170,7 @@ function checkGeneration(token: ScanToken | undefined, generation: number): void
   throw new CallError(
     operationError(
       'GENERATION_CHANGED',
-      `shard ${token.shard} lost its data and began again empty during the scan`,
+      `shard ${token.shard} has lost all its running copies during the scan: restart the scan`,
     ),
   );
 }
