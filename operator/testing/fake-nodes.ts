@@ -1,0 +1,248 @@
+/** Simulates the processes in the pods, as far as they write Leases and volumes. */
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { leaseOf } from '@r-db/leases/raw-lease.ts';
+import {
+  formatNodeLease,
+  formatShardLease,
+  leaseRevision,
+  type Member,
+  memberText,
+  type ShardLeaseContent,
+  sameMember,
+  shardOfLeaseName,
+} from '@r-db/proto/leases.ts';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
+import { parsedNodeLease, parsedShardLease } from '../parsed-leases.ts';
+import { usesVolume } from '../specs/volumes.ts';
+import type { FakeCopies } from './fake-copies.ts';
+import { type FakeNamespace, isReady } from './fake-namespace.ts';
+
+/** The same value as in node/replication/core/limits.ts. */
+const freeWaitMs = 10_000;
+
+/** The settings of a test. `FakeKubernetes` describes them. */
+interface NodeConditions {
+  readonly unresolved: ReadonlySet<string>;
+  readonly stuck: ReadonlySet<string>;
+  readonly cutOffFollowers: ReadonlySet<string>;
+  readonly nodesSplit: boolean;
+  readonly copies: FakeCopies;
+}
+
+interface FakeNodesOptions {
+  readonly objects: FakeNamespace;
+  readonly conditions: NodeConditions;
+  nowMs(): number;
+}
+
+export class FakeNodes {
+  readonly #objects: FakeNamespace;
+  readonly #conditions: NodeConditions;
+  readonly #nowMs: () => number;
+  #incarnations = 0;
+  /** The UID of the pod in which an incarnation began. */
+  readonly #podOf = new Map<string, string | undefined>();
+
+  constructor({ objects, conditions, nowMs }: FakeNodesOptions) {
+    this.#objects = objects;
+    this.#conditions = conditions;
+    this.#nowMs = nowMs;
+  }
+
+  runNode(pod: KubernetesObject): void {
+    if (!this.#runsNode(pod)) return;
+    const cluster = clusterOf(pod);
+    const ordinal = pod.metadata.name.slice(cluster.length + 1);
+    const raw = this.#objects.get(resourceTypes.Lease, `${cluster}-node-${ordinal}`);
+    const parsed = raw === undefined ? undefined : parsedNodeLease(raw).content;
+    if (parsed?.ok !== true) return;
+    const { member, podUid } = parsed.content;
+    if (member === undefined || podUid !== pod.metadata.uid) {
+      this.registerNode(pod);
+      return;
+    }
+    for (const lease of this.#objects.list(resourceTypes.Lease)) {
+      this.#shard(lease, cluster, member);
+    }
+  }
+
+  registerNode(pod: KubernetesObject): void {
+    const cluster = clusterOf(pod);
+    const node = pod.metadata.name;
+    const name = `${cluster}-node-${node.slice(cluster.length + 1)}`;
+    const raw = this.#objects.get(resourceTypes.Lease, name);
+    if (raw === undefined) return;
+    const before = parsedNodeLease(raw).content;
+    if (!before.ok) return;
+    const incarnation = (++this.#incarnations).toString(16).padStart(16, '0');
+    this.#podOf.set(`${node}/${incarnation}`, pod.metadata.uid);
+    this.#conditions.copies.sync(node);
+    const port = (port: number) => [{ host: `${node}.${cluster}-nodes.default.svc`, port }];
+    const write = formatNodeLease({
+      ...before.content,
+      member: { node, incarnation },
+      addresses: { resp: port(6379), grpc: port(7379), peer: port(8379) },
+      podUid: pod.metadata.uid,
+      version: '0.1.0',
+      renewTimeMs: this.#nowMs(),
+      revision: before.content.revision + 1,
+    });
+    this.#write(raw, write);
+  }
+
+  /** Simulates the replica of one node: it takes the Lease, leads, or follows without delay. */
+  #shard(raw: KubernetesObject, cluster: string, self: Member): void {
+    if (!raw.metadata.name.startsWith(`${cluster}-shard-`)) return;
+    const parsed = parsedShardLease(raw).content;
+    if (!parsed.ok) return;
+    if (parsed.content.parent !== undefined) {
+      this.#split(raw, parsed.content, self);
+      return;
+    }
+    const madeMs = Date.parse(String(raw.metadata.creationTimestamp));
+    const shard = shardOfLeaseName(cluster, raw.metadata.name) ?? 0;
+    const isStored = usesVolume(this.#objects.get(resourceTypes.Pod, self.node)?.spec);
+    const next =
+      (isStored ? this.#continueCopy(shard, parsed.content, self) : undefined) ??
+      this.#next(parsed.content, self, madeMs);
+    if (isStored && sameMember((next ?? parsed.content).leader, self)) {
+      if (parsed.content.inSync.length === 0) this.#conditions.copies.begin(shard);
+      this.#conditions.copies.commit(shard, next ?? parsed.content);
+    }
+    if (next === undefined) return;
+    this.#write(
+      raw,
+      formatShardLease({ ...next, revision: parsed.content.revision + 1 }, this.#nowMs()),
+    );
+  }
+
+  /** The leader of the parent prepares the new shard, splits its own one, and removes the parent. */
+  #split(raw: KubernetesObject, planned: ShardLeaseContent, self: Member): void {
+    const name = `${raw.metadata.name.replace(/\d+$/, '')}${planned.parent}`;
+    const parent = this.#objects.get(resourceTypes.Lease, name);
+    const parsed = parent && parsedShardLease(parent).content;
+    if (!parsed?.ok || !sameMember(parsed.content.leader, self)) return;
+    if (!this.#conditions.nodesSplit) return;
+    const { leader, inSync, epoch } = parsed.content;
+    const revision = planned.revision + 1;
+    const next = { ...planned, leader, inSync, epoch, revision, parent: undefined };
+    this.#write(raw, formatShardLease(next, this.#nowMs()));
+  }
+
+  /** All members have ended, and this node has the copy that continues. */
+  #continueCopy(
+    shard: number,
+    content: ShardLeaseContent,
+    self: Member,
+  ): ShardLeaseContent | undefined {
+    const { inSync, recoverFrom, epoch, generation } = content;
+    const [only] = inSync;
+    const isAlone =
+      inSync.length === 1 &&
+      only?.node === self.node &&
+      only.incarnation !== self.incarnation &&
+      this.#podOf.get(memberText(only)) === this.#podOf.get(memberText(self));
+    const source = recoverFrom ?? (isAlone ? only : undefined);
+    const { copies } = this.#conditions;
+    if (source === undefined || !copies.recover(shard, source, self)) return undefined;
+    return {
+      ...{ ...content, epoch: epoch + 1, generation: generation + 1 },
+      ...{ leader: self, inSync: [self], recoverFrom: undefined },
+    };
+  }
+
+  #next(content: ShardLeaseContent, self: Member, madeMs: number): ShardLeaseContent | undefined {
+    const { inSync, leader, assignment } = content;
+    const epoch = content.epoch + 1;
+    if (sameMember(leader, self)) return this.#lead(content, self);
+    if (inSync.length === 0) {
+      // Wait some time for the first node of the assignment. Then the next ready node takes the
+      // Lease.
+      const isLate = this.#nowMs() - madeMs >= freeWaitMs;
+      const there = assignment.filter((node) => this.#aliveMember(node) !== undefined);
+      if ((isLate ? there : assignment)[0] !== self.node) return undefined;
+      return { ...content, epoch, leader: self, inSync: [self] };
+    }
+    const alive = inSync.filter((member) => this.isAlive(member));
+    if (!sameMember(alive[0], self)) return undefined;
+    if (leader === undefined) return { ...content, epoch, leader: self };
+    if (this.isAlive(leader)) return undefined;
+    const lastFailover = {
+      node: leader.node,
+      cause: 'LeaderLost',
+      time: new Date(this.#nowMs()).toISOString(),
+      detectionMilliseconds: 1000,
+      promotionMilliseconds: 5,
+    };
+    const rest = inSync.filter((member) => !sameMember(member, leader));
+    return { ...content, epoch, leader: self, inSync: rest, lastFailover };
+  }
+
+  #lead(content: ShardLeaseContent, self: Member): ShardLeaseContent | undefined {
+    const { assignment, inSync } = content;
+    const assigned = assignment.flatMap((node) => this.#aliveMember(node) ?? []);
+    const all = assigned.length === assignment.length;
+    const others = inSync.filter(
+      (member) => !all && this.isAlive(member) && !assignment.includes(member.node),
+    );
+    const next = [
+      self,
+      ...[...assigned, ...others].filter(
+        (member) => !sameMember(member, self) && !this.#conditions.cutOffFollowers.has(member.node),
+      ),
+    ].filter((member) => !this.#conditions.stuck.has(member.node) || sameMember(member, self));
+    const same =
+      next.length === inSync.length &&
+      next.every((member) => inSync.some((other) => sameMember(member, other)));
+    if (!same) return { ...content, inSync: next };
+    const first = next.find(({ node }) => node === assignment[0]);
+    if (first === undefined || sameMember(first, self)) return undefined;
+    return { ...content, leader: first, epoch: content.epoch + 1 };
+  }
+
+  /** True if this incarnation still serves, with all of its data. */
+  isAlive(member: Member): boolean {
+    return sameMember(this.#aliveMember(member.node), member);
+  }
+
+  #aliveMember(node: string): Member | undefined {
+    const pod = this.#objects.get(resourceTypes.Pod, node);
+    if (pod === undefined || !this.#runsNode(pod)) return undefined;
+    const cluster = clusterOf(pod);
+    const raw = this.#objects.get(
+      resourceTypes.Lease,
+      `${cluster}-node-${node.slice(cluster.length + 1)}`,
+    );
+    const parsed = raw === undefined ? undefined : parsedNodeLease(raw).content;
+    if (parsed?.ok !== true || parsed.content.podUid !== pod.metadata.uid) return undefined;
+    return parsed.content.member;
+  }
+
+  #runsNode(pod: KubernetesObject): boolean {
+    return isReady(pod) || this.#conditions.unresolved.has(pod.metadata.name);
+  }
+
+  #write(
+    raw: KubernetesObject,
+    {
+      annotations,
+      spec,
+    }: { annotations: Readonly<Record<string, string | null>>; spec: Readonly<object> },
+  ): void {
+    const merged: Record<string, string> = { ...raw.metadata.annotations };
+    for (const [name, value] of Object.entries(annotations)) {
+      if (value === null) delete merged[name];
+      else merged[name] = value;
+    }
+    if (!leaseRevision(leaseOf(raw)).ok) throw new Error('unreadable revision');
+    this.#objects.replace(resourceTypes.Lease, raw.metadata.name, {
+      ...raw,
+      metadata: { ...raw.metadata, annotations: merged },
+      spec: { ...raw.spec, ...spec },
+    });
+  }
+}
+
+function clusterOf(pod: KubernetesObject): string {
+  return pod.metadata.labels?.['rdb.dev/cluster'] ?? '';
+}
