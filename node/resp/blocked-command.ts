@@ -1,5 +1,6 @@
 /** The next command of a connection while it waits for elements, on the port `direct`. */
 import type { ExecuteResult } from '../engine/types.ts';
+import { serverLimits } from '../runtime/limits.ts';
 import type { Client } from './client-state.ts';
 import type { ParkedOwner } from './parked-command.ts';
 import type { ConnectionContext } from './resp-context.ts';
@@ -18,6 +19,8 @@ export class BlockedCommand implements WaitingClient {
   #replacement: Uint8Array | undefined;
   /** How often the client was notified about cached keys before the last attempt. */
   #notifications: number | undefined;
+  /** When this node was last known to lead the shard, monotonic milliseconds. */
+  #promisedMs = 0;
 
   constructor(context: ConnectionContext, client: Client, owner: ParkedOwner) {
     this.#context = context;
@@ -48,6 +51,7 @@ export class BlockedCommand implements WaitingClient {
     if (this.#client.waiting !== this) {
       this.untilMs = length === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + length;
     }
+    this.#promisedMs = clock.monotonicMs();
     this.#client.waiting = this;
     this.#notifications = this.#client.tracking?.notifications;
     this.slot = address;
@@ -65,14 +69,23 @@ export class BlockedCommand implements WaitingClient {
 
   retry(): void {
     if (!this.#storeReplacement()) return;
-    const { clock, engine, waiting } = this.#context;
-    const serving = engine.serving(engine.shardOfSlot(this.slot));
-    // The attempt could only fail, and some consumers stop for good at their first error.
-    const refusesWrites =
-      serving.role === 'leader' &&
-      (!serving.writable || serving.readUntilMs <= clock.monotonicMs());
-    if (refusesWrites && engine.arrivals(this.slot) === this.seen) waiting.wait(this);
+    if (this.#skipsAttempt()) this.#context.waiting.wait(this);
     else this.#owner.retryParked();
+  }
+
+  /** An attempt fails while the leader refuses writes, and some consumers stop for good at their first error. */
+  #skipsAttempt(): boolean {
+    const { clock, engine, settings } = this.#context;
+    const serving = engine.serving(engine.shardOfSlot(this.slot));
+    if (serving.role !== 'leader' || engine.arrivals(this.slot) !== this.seen) return false;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < serving.readUntilMs) {
+      this.#promisedMs = nowMs;
+      return !serving.writable;
+    }
+    // Another node can have taken over, and only an error lets the client look for it.
+    const patienceMs = settings().promiseMilliseconds * serverLimits.elementPatiencePromises;
+    return nowMs - this.#promisedMs < patienceMs;
   }
 
   /** Returns false if it had no room, and the command was refused. */

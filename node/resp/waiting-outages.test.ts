@@ -10,8 +10,8 @@ const leader = { role: 'leader', epoch: 1, generation: 1, readUntilMs } as const
 
 for (const name of ['direct', 'any']) {
   describe(`a command that waits on the port ${name}`, () => {
-    const serve = async () => {
-      const served = await serveAny(1, { shards: 1 });
+    const serve = async (promiseMilliseconds = 1000) => {
+      const served = await serveAny(1, { shards: 1, settings: { promiseMilliseconds } });
       const { port, engine, statistics } = served.nodes[0] ?? expect.fail('no node');
       const connect = () => RawClient.connect(name === 'any' ? (served.ports[0] ?? 0) : port);
       return { ...served, engine, statistics, connect };
@@ -43,6 +43,18 @@ for (const name of ['direct', 'any']) {
         engine.publish(0, { ...leader, writable: true, readUntilMs: 0 });
         expect(await client.line()).to.equal('*-1');
       });
+
+      for (const writable of [true, false]) {
+        it(`ends if its ${writable ? 'writable ' : ''}leader gets no promises for long, because another node can lead`, async () => {
+          await using served = await serve(50);
+          const { engine, statistics, connect } = served;
+          await using client = await connect();
+          client.command('BLPOP', 'a', '0');
+          while (statistics.sum('blockedClients') < 1) await nextTurn();
+          engine.publish(0, { ...leader, writable, readUntilMs: 0 });
+          expect(await client.line()).to.match(/^-CLUSTERDOWN/);
+        });
+      }
     }
 
     for (const command of ['BLPOP a 0', 'WAIT 9 0']) {

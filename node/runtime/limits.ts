@@ -249,6 +249,11 @@ export const serverLimits = {
   /** A command that waits for elements runs again after this time, because its shard can have another leader. */
   elementRetryMs: 500,
   /**
+   * Such a command makes no attempt for this many promises while those of its leader have ended. With `patiencePromises`,
+   * it then fails after the same time as on the port `any`.
+   */
+  elementPatiencePromises: 8,
+  /**
    * How fast a thread repeats waiting commands above `waitingShortBytes`, and how many of their bytes at once. With short keys,
    * a KiB takes 20 to 70 µs. More: idle clients keep the thread busy. Less: they get their elements later.
    */
