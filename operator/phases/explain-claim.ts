@@ -1,8 +1,8 @@
 /** Explains why a pod can't start because of its volume. */
 import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
-import { holdsOnlyCopy, isSpare } from '../plan/plan-replacement.ts';
 import { conditionOf } from '../plan/pod-health.ts';
+import { isServedByOthers } from '../plan/serving-copies.ts';
 import type { Context } from '../reconcile-context.ts';
 import { claimOfNode } from '../specs/volumes.ts';
 
@@ -34,8 +34,8 @@ export async function explainClaim(
   }
   if (conditionOf(pod, 'PodScheduled')?.message?.includes(otherHosts) !== true) return undefined;
   const where = `the volume of ${name} is on a host that can't run the pod. Bring back this host`;
-  if (holdsOnlyCopy(observed, node)) {
-    return `${where}, because the volume has the only copy of some shards`;
+  if (!isServedByOthers(observed, node)) {
+    return `${where}, because the volume can have the only copy of some shards`;
   }
   return `${where}, or start with a new volume, because other nodes have the data: ${renewal}`;
 }
@@ -43,7 +43,7 @@ export async function explainClaim(
 /** A node with a damaged volume gives advice about its folder, which nobody can reach in a pod that crashes. */
 export function adviseOnDamage({ observed }: Context, pod: Pod, fault: string): string {
   if (!fault.includes(damagedVolumeAdvice)) return fault;
-  const advice = isSpare(observed, pod.metadata.name)
+  const advice = isServedByOthers(observed, pod.metadata.name)
     ? `Start with a new volume, because other nodes have the data: ${renewalCommand(pod)}`
     : 'Keep the volume, because it can have the only copy of some shards';
   return `${fault.replace(`. ${damagedVolumeAdvice}`, '')}. ${advice}`;

@@ -333,6 +333,23 @@ describe('the volumes of a cluster', () => {
     expect(message).to.contain('Keep the volume').and.not.to.contain('delete');
   });
 
+  it('have no command for their replacement while no other node serves the data', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    crashWithDamage('demo-0');
+    // The other nodes remove it from their sets, and then lose their hosts.
+    await world.settle();
+    for (const pod of ['demo-1', 'demo-2']) {
+      leavePending(pod, "1 node(s) didn't match PersistentVolume's node affinity");
+    }
+    crashWithDamage('demo-0');
+    world.offsetMs += limits.podStartMs;
+    await world.reconcile();
+    const message = world.condition('Degraded')?.message;
+    expect(message?.match(/can have the only copy/g)).to.have.length(3);
+    expect(message).not.to.contain('delete');
+  });
+
   it('have one line for each command, so that a person can copy it', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();
@@ -356,7 +373,7 @@ describe('the volumes of a cluster', () => {
       await world.reconcile();
       expect(world.condition('Degraded')?.message).to.contain(
         replicationFactor === 1
-          ? 'the volume has the only copy of some shards'
+          ? 'the volume can have the only copy of some shards'
           : 'kubectl -n default delete pvc data-demo-1 --wait=false && kubectl -n default delete pod demo-1',
       );
     });

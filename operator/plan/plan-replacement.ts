@@ -248,7 +248,7 @@ export function holdsCopy(observed: Observed, node: string): boolean {
 }
 
 /** True if each shard that is in sync on a node has all its other copies on nodes that serve. */
-export function isSpare(observed: Observed, node: string): boolean {
+function isSpare(observed: Observed, node: string): boolean {
   const othersMin = Math.max(1, observed.cluster.spec.replicationFactor - 1);
   const copies = copiesOf(observed);
   return [...observed.shards].every(([shard, { content }]) => {

@@ -79,6 +79,19 @@ export function availableShards(observed: Observed): ReadonlySet<number> {
   );
 }
 
+/**
+ * True if every shard has a serving copy that stays on another node. Otherwise the volume of this node can have the best
+ * copy of a shard, even if it has left the in-sync set.
+ */
+export function isServedByOthers(observed: Observed, node: string): boolean {
+  const copies = copiesOf(observed);
+  return Array.from({ length: observed.shardCount }, (_, shard) => shard).every((shard) =>
+    observed.shards
+      .get(shard)
+      ?.content?.assignment.some((one) => one !== node && copies(shard).inSync.has(one)),
+  );
+}
+
 /** True if all shards have a leader, and all nodes that stay are ready. */
 export function allNodesServe(observed: Observed): boolean {
   const { shards, shardCount } = observed;
