@@ -20,6 +20,6 @@ describe('the condition Available', () => {
       ]),
     );
     await world.reconcile({ figures: { ...working, nodes } });
-    expect(world.condition('Available')?.message).to.match(/in sync; failing volumes: demo-2$/);
+    expect(world.condition('Available')?.message).to.match(/in sync; failing volumes: demo-2\. /);
   });
 });

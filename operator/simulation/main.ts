@@ -8,6 +8,7 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '500' },
     from: { type: 'string', default: '1' },
     trace: { type: 'boolean', default: false },
+    pauses: { type: 'boolean', default: false },
     break: { type: 'string' },
   },
 });
@@ -23,7 +24,7 @@ if (broken !== undefined && !Object.hasOwn(brokenReports, broken)) {
 }
 let failed = 0;
 for (let seed = from; seed < from + seeds; seed++) {
-  const { violation, trace } = await simulateOperator(seed, broken);
+  const { violation, trace } = await simulateOperator(seed, { broken, pauses: values.pauses });
   if (values.trace) console.log(trace.join('\n'));
   if (violation === undefined) continue;
   failed += 1;

@@ -11,6 +11,12 @@ describe('the simulated operator', () => {
     }).timeout(120_000);
   }
 
+  for (let seed = 1; seed <= randomRuns(20); seed++) {
+    it(`loses nothing if two nodes pause and a third one fails (seed ${seed})`, async () => {
+      expect((await simulateOperator(seed, { pauses: true })).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
   it('removes no pod that its old caches do not know', async () => {
     expect((await simulateOperator(5_197)).violation).to.equal(undefined);
   }).timeout(120_000);
@@ -19,7 +25,7 @@ describe('the simulated operator', () => {
     it(`notices lost data with the mistake ${broken}`, async () => {
       let violation: string | undefined;
       for (let seed = 1; violation === undefined && seed <= 200; seed++) {
-        ({ violation } = await simulateOperator(seed, broken));
+        ({ violation } = await simulateOperator(seed, { broken }));
       }
       expect(violation).to.match(/continues with write/);
     }).timeout(120_000);

@@ -4,7 +4,7 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { FakeObjects } from '@r-db/kubernetes/testing/fake-objects.ts';
-import { shardOfLeaseName } from '@r-db/proto/leases.ts';
+import { listHolders, sameMember, shardOfLeaseName } from '@r-db/proto/leases.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { asImport } from '../jobs/rdbimport.ts';
@@ -28,8 +28,17 @@ export interface SimulatedRun {
   readonly trace: readonly string[];
 }
 
-export async function simulateOperator(seed: number, broken?: BrokenReport): Promise<SimulatedRun> {
-  const run = new Run(seed, broken);
+export interface SimulationOptions {
+  readonly broken?: BrokenReport | undefined;
+  /** Two nodes pause together, so that shards get eligible replicas. Then a third node can fail. */
+  readonly pauses?: boolean;
+}
+
+export async function simulateOperator(
+  seed: number,
+  options: SimulationOptions = {},
+): Promise<SimulatedRun> {
+  const run = new Run(seed, options);
   try {
     await run.disturb();
     await run.settle();
@@ -50,6 +59,7 @@ const resources = Object.values(resourceTypes);
 class Run {
   readonly trace: string[] = [];
   readonly #random: () => number;
+  readonly #pauses: boolean;
   readonly #objects = new FakeObjects();
   readonly #world: World<WorldApi>;
   readonly #view: LaggingView;
@@ -69,7 +79,8 @@ class Run {
   /** Nodes that have lost their power. */
   readonly #returning: string[] = [];
 
-  constructor(seed: number, broken: BrokenReport | undefined) {
+  constructor(seed: number, { broken, pauses = false }: SimulationOptions) {
+    this.#pauses = pauses;
     this.#random = seededRandom(seed);
     const objects = this.#objects;
     const api = { objects, [Symbol.asyncDispose]: async () => {} };
@@ -107,7 +118,7 @@ class Run {
 
   /** Changes the spec, lets nodes fail, and interrupts the operator. */
   async disturb(): Promise<void> {
-    const factor = this.#choose([1, 2, 3]);
+    const factor = this.#pauses ? 3 : this.#choose([1, 2, 3]);
     const nodes = factor + this.#choose([0, 1, 2]);
     this.#hasVolumes = this.#random() < 0.4;
     this.#world.create({
@@ -133,7 +144,8 @@ class Run {
 
   async #act(chance: number): Promise<void> {
     if (this.#returning.length > 0 && this.#random() < 0.2) this.#returnNode();
-    if (chance < 0.45) await this.#reconcile(this.#view);
+    if (this.#pauses && this.#random() < 0.2) this.#pauseOrFailNodes();
+    else if (chance < 0.45) await this.#reconcile(this.#view);
     else if (chance < 0.75) this.#world.kubernetes.act();
     else if (chance < 0.84) this.#editSpec();
     else if (chance < 0.85) this.#orderCutOver();
@@ -310,7 +322,32 @@ class Run {
       return;
     }
     if (pod === undefined || this.#onlyCopies(pod).length > 0 || !this.#areAllInSync()) return;
-    const kind = this.#choose(['breaks', 'restarts', 'vanishes'] as const);
+    this.#causeFailure(pod, this.#choose(['breaks', 'restarts', 'vanishes'] as const));
+  }
+
+  /** Pauses two nodes. During their pause, another node fails if a living process has all of its data. */
+  #pauseOrFailNodes(): void {
+    const { kubernetes } = this.#world;
+    const pods = this.#pods().map(({ metadata }) => metadata);
+    if (pods.some(({ deletionTimestamp }) => deletionTimestamp !== undefined)) return;
+    if (this.#returning.length > 0) return;
+    const chooseRunning = () =>
+      this.#choose(pods.filter(({ name }) => !kubernetes.broken.has(name)))?.name;
+    if (kubernetes.broken.size === 0 && pods.length > 2 && this.#areAllInSync()) {
+      this.#causeFailure(chooseRunning(), 'breaks');
+      this.#causeFailure(chooseRunning(), 'breaks');
+      return;
+    }
+    const pod = chooseRunning();
+    const isSurvived = this.#shards().every((content) =>
+      listHolders(content).some((one) => one.node !== pod && kubernetes.keepsCopy(one)),
+    );
+    if (kubernetes.broken.size !== 2 || pod === undefined || !isSurvived) return;
+    this.#causeFailure(pod, this.#choose(['restarts', 'vanishes'] as const));
+  }
+
+  #causeFailure(pod: string, kind: 'breaks' | 'restarts' | 'vanishes'): void {
+    const { kubernetes } = this.#world;
     this.trace.push(`${pod} ${kind}`);
     this.#isPodFailing = true;
     if (kind === 'breaks') kubernetes.breakPod(pod);
@@ -348,9 +385,11 @@ class Run {
   /** Returns the shards whose data would be lost with this pod. */
   #onlyCopies(pod: string): number[] {
     const { kubernetes } = this.#world;
-    return this.#shards().flatMap(({ inSync }, shard) => {
-      const others = inSync.filter((member) => member.node !== pod && kubernetes.isAlive(member));
-      return others.length < inSync.length && others.length === 0 ? [shard] : [];
+    return this.#shards().flatMap((content, shard) => {
+      const holders = listHolders(content);
+      const hasCopy = holders.some((one) => sameMember(one, kubernetes.lastMemberOf(pod)));
+      const hasOther = holders.some((one) => one.node !== pod && kubernetes.isAlive(one));
+      return hasCopy && !hasOther ? [shard] : [];
     });
   }
 

@@ -19,7 +19,7 @@ export class FakeCopies {
   readonly losses: string[] = [];
   /** By node, then by shard. */
   readonly #volumes = new Map<string, Map<number, readonly StoredCopyName[]>>();
-  /** The in-sync set of the last write, by shard. */
+  /** The in-sync set of the last leader, by shard. */
   readonly #members = new Map<number, readonly Member[]>();
   /** The last acknowledged write that the volume of a member still has, by shard. */
   readonly #acknowledged = new Map<number, number>();
@@ -27,11 +27,12 @@ export class FakeCopies {
   readonly #stored = new Map<string, number>();
   #reports = 0;
 
-  /** The leader commits one write, which the volumes of all members get. */
-  commit(shard: number, { inSync, generation, epoch }: ShardLeaseContent): void {
+  /** The leader commits one write, which the volumes of all members get. Eligible replicas prevent that. */
+  commit(shard: number, { inSync, eligible, generation, epoch }: ShardLeaseContent): void {
+    this.#members.set(shard, inSync);
+    if (eligible !== undefined) return;
     const sequence = (this.#acknowledged.get(shard) ?? 0) + 1;
     this.#acknowledged.set(shard, sequence);
-    this.#members.set(shard, inSync);
     for (const member of inSync) {
       this.#volumeOf(member.node).set(shard, [{ member, generation, epoch, sequence }]);
     }

@@ -100,6 +100,16 @@ export class FakeKubernetes {
     return this.#nodes.isAlive(member);
   }
 
+  /** True if the process of this incarnation still exists. The one of a broken pod is only paused. */
+  keepsCopy(member: Member): boolean {
+    return this.#nodes.keepsCopy(member);
+  }
+
+  /** Returns the latest incarnation of a node, even if its pod is gone. */
+  lastMemberOf(node: string): Member | undefined {
+    return this.#nodes.readNodeLease(node)?.member;
+  }
+
   /** The pod is not ready any more, and the API server knows it at once. */
   breakPod(name: string): void {
     this.broken.add(name);

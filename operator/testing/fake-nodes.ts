@@ -7,12 +7,15 @@ import {
   leaseRevision,
   type Member,
   memberText,
+  type NodeLeaseContent,
   type ShardLeaseContent,
   sameMember,
   shardOfLeaseName,
 } from '@r-db/proto/leases.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
+import { objectNames } from '../object-names.ts';
 import { parsedNodeLease, parsedShardLease } from '../parsed-leases.ts';
+import { minInSync, settingIn } from '../specs/config-map.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import type { FakeCopies } from './fake-copies.ts';
 import { type FakeNamespace, isReady } from './fake-namespace.ts';
@@ -102,18 +105,44 @@ export class FakeNodes {
     const madeMs = Date.parse(String(raw.metadata.creationTimestamp));
     const shard = shardOfLeaseName(cluster, raw.metadata.name) ?? 0;
     const isStored = usesVolume(this.#objects.get(resourceTypes.Pod, self.node)?.spec);
-    const next =
-      (isStored ? this.#continueCopy(shard, parsed.content, self) : undefined) ??
-      this.#next(parsed.content, self, madeMs);
-    if (isStored && sameMember((next ?? parsed.content).leader, self)) {
-      if (parsed.content.inSync.length === 0) this.#conditions.copies.begin(shard);
-      this.#conditions.copies.commit(shard, next ?? parsed.content);
+    const { content } = parsed;
+    const edited =
+      (isStored ? this.#continueCopy(shard, content, self) : undefined) ??
+      this.#next(content, self, madeMs);
+    const isLeader = sameMember((edited ?? content).leader, self);
+    const next = isLeader ? this.#recordEligible(cluster, content, edited) : edited;
+    if (isStored && isLeader) {
+      if (content.inSync.length === 0) this.#conditions.copies.begin(shard);
+      this.#conditions.copies.commit(shard, next ?? content);
     }
     if (next === undefined) return;
-    this.#write(
-      raw,
-      formatShardLease({ ...next, revision: parsed.content.revision + 1 }, this.#nowMs()),
+    this.#write(raw, formatShardLease({ ...next, revision: content.revision + 1 }, this.#nowMs()));
+  }
+
+  /** Adds the eligible replicas to an edit, like node/replication/core/eligible.ts. Undefined: nothing changes. */
+  #recordEligible(
+    cluster: string,
+    base: ShardLeaseContent,
+    edit: ShardLeaseContent | undefined,
+  ): ShardLeaseContent | undefined {
+    const next = edit ?? base;
+    const configMap = this.#objects.get(resourceTypes.ConfigMap, objectNames(cluster).configMap);
+    const needsFollower = Number(settingIn(configMap, minInSync) ?? 1) > 1;
+    const isAlone = next.inSync.filter((one) => this.keepsCopy(one)).length === 1;
+    const hasSameData = next.generation === base.generation;
+    // Only the next process of a node proves to a leader that the earlier one has ended.
+    const staying = (base.eligible ?? []).filter((one) =>
+      sameMember(this.readNodeLease(one.node)?.member, one),
     );
+    const eligible = [...staying, ...base.inSync.filter((one) => this.keepsCopy(one))].filter(
+      (one) =>
+        needsFollower &&
+        isAlone &&
+        hasSameData &&
+        !next.inSync.some((member) => sameMember(member, one)),
+    );
+    if (edit === undefined && eligible.length === (base.eligible?.length ?? 0)) return undefined;
+    return { ...next, eligible: eligible.length === 0 ? undefined : eligible };
   }
 
   /** The leader of the parent prepares the new shard, splits its own one, and removes the parent. */
@@ -122,7 +151,7 @@ export class FakeNodes {
     const parent = this.#objects.get(resourceTypes.Lease, name);
     const parsed = parent && parsedShardLease(parent).content;
     if (!parsed?.ok || !sameMember(parsed.content.leader, self)) return;
-    if (!this.#conditions.nodesSplit) return;
+    if (!this.#conditions.nodesSplit || parsed.content.eligible !== undefined) return;
     const { leader, inSync, epoch } = parsed.content;
     const revision = planned.revision + 1;
     const next = { ...planned, leader, inSync, epoch, revision, parent: undefined };
@@ -205,17 +234,26 @@ export class FakeNodes {
     return sameMember(this.#aliveMember(member.node), member);
   }
 
+  /** True if the process of this incarnation still exists. It can be paused. */
+  keepsCopy(member: Member): boolean {
+    return sameMember(this.#findProcess(member.node), member);
+  }
+
   #aliveMember(node: string): Member | undefined {
     const pod = this.#objects.get(resourceTypes.Pod, node);
-    if (pod === undefined || !this.#runsNode(pod)) return undefined;
-    const cluster = clusterOf(pod);
-    const raw = this.#objects.get(
-      resourceTypes.Lease,
-      `${cluster}-node-${node.slice(cluster.length + 1)}`,
-    );
+    return pod !== undefined && this.#runsNode(pod) ? this.#findProcess(node) : undefined;
+  }
+
+  #findProcess(node: string): Member | undefined {
+    const pod = this.#objects.get(resourceTypes.Pod, node);
+    const lease = this.readNodeLease(node);
+    return pod !== undefined && lease?.podUid === pod.metadata.uid ? lease?.member : undefined;
+  }
+
+  readNodeLease(node: string): NodeLeaseContent | undefined {
+    const raw = this.#objects.get(resourceTypes.Lease, node.replace(/\d+$/, 'node-$&'));
     const parsed = raw === undefined ? undefined : parsedNodeLease(raw).content;
-    if (parsed?.ok !== true || parsed.content.podUid !== pod.metadata.uid) return undefined;
-    return parsed.content.member;
+    return parsed?.ok === true ? parsed.content : undefined;
   }
 
   #runsNode(pod: KubernetesObject): boolean {

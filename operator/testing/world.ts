@@ -257,12 +257,15 @@ export class World<Api extends WorldApi = FakeApi> implements AsyncDisposable {
   /** A node with a volume reports its copies as soon as it runs. */
   #answerNow(node: string): NodeReplicas | undefined {
     const pod = this.find(resourceTypes.Pod, node);
-    if (!usesVolume(pod?.spec)) return this.answerOf(node);
+    const member = this.kubernetes.lastMemberOf(node);
+    const serving = member !== undefined && this.kubernetes.isAlive(member) ? member : undefined;
+    if (!usesVolume(pod?.spec)) return { ...this.answerOf(node), ...serving };
     if (this.kubernetes.broken.has(node)) return undefined;
     const hasLease = (shard: number) =>
       this.find(resourceTypes.Lease, `demo-shard-${shard}`) !== undefined;
     const { shards } = this.cluster.spec;
-    return this.answerOf(node, this.kubernetes.copies.report(node, shards, hasLease));
+    const replicas = this.kubernetes.copies.report(node, shards, hasLease);
+    return { ...this.answerOf(node, replicas), ...serving };
   }
 
   #makeTools(): Tools {
