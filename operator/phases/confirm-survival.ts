@@ -7,6 +7,7 @@ import type { Lease } from '@r-db/leases/lease-store.ts';
 import {
   type LeaseKind,
   leaseLabels,
+  listHolders,
   type Member,
   parseNodeLease,
   parseShardLease,
@@ -34,7 +35,7 @@ export async function confirmSurvival(
   for (const shard of shards) {
     if (!shard.ok) return false;
     const { inSync, assignment } = shard.content;
-    const holders = [...assignment, ...inSync.map((member) => member.node)];
+    const holders = [...assignment, ...listHolders(shard.content).map((member) => member.node)];
     // A shard that no node has taken yet has no data.
     if (inSync.length > 0 && holders.includes(node)) {
       // The leader removes copies from nodes that are not assigned.

@@ -37,6 +37,10 @@ export async function findNodeToMount(
   for (const { shard } of losses) {
     const confirmed = await reloadLoss(context, shard);
     if (confirmed === undefined) return undefined;
+    // An eligible replica has newer data than a volume that its shard has not used.
+    const { eligible = [] } = confirmed.content;
+    const isEligible = eligible.some((one) => one.node === node.name);
+    if (isEligible && confirmed.loss.hasEligible) return undefined;
     lostLeases.add(confirmed.lease.name);
   }
   return (await confirmSurvival(context, node.name, lostLeases)) ? node : undefined;

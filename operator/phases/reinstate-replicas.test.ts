@@ -31,13 +31,25 @@ describe('a shard with eligible replicas and one last member', () => {
     const failover = { promiseMilliseconds: 1000, replaceNodeAfterSeconds: 600, totalLoss };
     world.create({ replicationFactor: 3, failover, ...spec });
     await world.settle();
+    return await shrinkRunningSet(readShard()[annotationNames.inSync]?.split('/')[0] ?? '');
+  }
+
+  async function shrinkRunningSet(last: string): Promise<string> {
     world.kubernetes.nodesAct = false;
-    const [leader = '', ...followers] = readShard()[annotationNames.inSync]?.split(',') ?? [];
-    expect(followers).to.have.length(2);
-    const shrunk = { [annotationNames.inSync]: leader, [annotationNames.eligible]: `${followers}` };
-    annotateLease(leaseName, shrunk);
+    const members = readShard()[annotationNames.inSync]?.split(',') ?? [];
+    const eligible = members.filter((one) => !one.startsWith(last));
+    expect(eligible).to.have.length(2);
+    const leader = members.find((one) => one.startsWith(last)) ?? '';
+    annotateLease(leaseName, {
+      [annotationNames.inSync]: leader,
+      [annotationNames.eligible]: `${eligible}`,
+    });
+    world.edit(resourceTypes.Lease, leaseName, (lease) => ({
+      ...lease,
+      spec: { ...lease.spec, holderIdentity: leader },
+    }));
     await world.settle();
-    return leader.slice(0, leader.indexOf('/'));
+    return last;
   }
 
   function expectSet(members: number): void {
@@ -125,6 +137,34 @@ describe('a shard with eligible replicas and one last member', () => {
   describe('with volumes', () => {
     const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
     const shrinkStoredSet = () => shrinkSet('Hold', { persistence } as Partial<RDbClusterSpec>);
+
+    const readPodUids = (names: readonly string[]) =>
+      names.map((name) => world.get(resourceTypes.Pod, name).metadata.uid);
+
+    it('keeps their pods during a rollout, even if no pod is ready', async () => {
+      world.create({ replicationFactor: 3, shards: 1, persistence });
+      await world.settle();
+      await shrinkRunningSet('demo-2');
+      const others = ['demo-0', 'demo-1'];
+      const before = readPodUids(others);
+      for (const node of nodes) world.kubernetes.breakPod(node);
+      world.editSpec({ image: 'next' });
+      await world.settle();
+      expect(readPodUids(others)).to.deep.equal(before);
+    });
+
+    it('keeps their pods if these have no volumes yet, and the pod of that member vanishes', async () => {
+      world.create({ replicationFactor: 3, shards: 1, persistence });
+      await world.settle();
+      world.editSpec({ persistence: undefined });
+      await world.settle(100);
+      const last = await shrinkRunningSet('demo-2');
+      const before = readPodUids(['demo-0']);
+      world.kubernetes.removePod(last);
+      world.editSpec({ persistence } as Partial<RDbClusterSpec>);
+      await world.settle();
+      expect(readPodUids(['demo-0'])).to.deep.equal(before);
+    });
 
     it('continues with them at once if they answer', async () => {
       world.kubernetes.restartContainer(await shrinkStoredSet());

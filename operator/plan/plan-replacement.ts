@@ -9,7 +9,7 @@ import { usesVolume } from '../specs/volumes.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
 import { isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
-import { copiesOf, findUnderReplicated } from './serving-copies.ts';
+import { copiesOf, findUnderReplicated, runsEligible } from './serving-copies.ts';
 
 export type Replacement =
   /** Every pod has the wanted template. */
@@ -199,7 +199,7 @@ function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rol
   const stranded = affected.every(isStranded)
     ? affected
     : affected.filter((node) => isStranded(node) && !hasStarted(node));
-  return stranded.find(({ name }) => !isSpare(observed, name));
+  return stranded.find((node) => !isSpare(observed, node.name) && !runsEligible(observed, node));
 }
 
 function keepsVolume(observed: Observed, node: ObservedNode, template: PodTemplate): boolean {

@@ -3,10 +3,10 @@
  * if the node Lease names the same incarnation, and if its pod is ready.
  */
 import { type Member, sameMember } from '@r-db/proto/leases.ts';
-import { type Observed, stayingNodes } from '../observe-cluster.ts';
+import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { minInSync, settingIn } from '../specs/config-map.ts';
-import { isReady, passesProbe } from './pod-health.ts';
+import { cannotStartNode, isReady, mayRun, passesProbe } from './pod-health.ts';
 
 export interface Copies {
   /** Node of the leader. Undefined if it does not serve. */
@@ -89,6 +89,15 @@ export function isServedByOthers(observed: Observed, node: string): boolean {
     observed.shards
       .get(shard)
       ?.content?.assignment.some((one) => one !== node && copies(shard).inSync.has(one)),
+  );
+}
+
+/** True if the process in this node's pod is an eligible replica. It can become the last copy (rule: last-member-trusted). */
+export function runsEligible({ shards }: Observed, { pod, lease }: ObservedNode): boolean {
+  const { member, podUid } = lease?.content ?? {};
+  if (podUid !== pod?.metadata.uid || !mayRun(pod) || cannotStartNode(pod)) return false;
+  return [...shards.values()].some(({ content }) =>
+    content?.eligible?.some((one) => sameMember(one, member)),
   );
 }
 
