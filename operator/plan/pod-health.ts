@@ -39,6 +39,12 @@ export function mayRun(pod: Pod | undefined): pod is Pod {
   return pod !== undefined && pod.status?.phase !== undefined && pod.status.phase !== 'Pending';
 }
 
+/** True if the kubelet reports that the container of the node doesn't run, as between two crashes. */
+export function isNodeWaiting({ status }: Pod): boolean {
+  const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  return container?.state?.waiting !== undefined;
+}
+
 /**
  * True if the kubelet can't start the container of the node, for example without its image. The phase
  * Pending doesn't prove that: it lags behind each start, and a sidecar can cause it.
