@@ -24,6 +24,13 @@ export const serverLimits = {
    * the log.
    */
   refusalLogMs: 10_000,
+  /**
+   * Bytes of log lines that clients can cause in each thread and period. The pipe to the reader of the log holds 64 KiB.
+   * Each line counts its text and `clientLogLineBytes`.
+   */
+  clientLogBytesMax: 8192,
+  clientLogLineBytes: 128,
+  clientLogPeriodMs: 1000,
   /** Logged length of the reason that a peer gives. */
   refusalCharactersMax: 500,
   /**

@@ -28,6 +28,7 @@ import { RespServer } from '../resp/resp-server.ts';
 import type { AnyPort } from '../resp/resp-server-options.ts';
 import { TopologyHolder } from '../resp/topology-holder.ts';
 import { measureBusyShare } from '../runtime/busy-share.ts';
+import { ClientLog } from '../runtime/client-log.ts';
 import { systemClock } from '../runtime/clock.ts';
 import { watchGarbage } from '../runtime/garbage-watch.ts';
 import { serverLimits } from '../runtime/limits.ts';
@@ -241,6 +242,7 @@ class DataThread {
     const spare = new SpareMemory(memory, this.#services.clock);
     inputMeter.onMuchInput = watchGarbage(spare);
     let setting = 'RDB_RESP_PORT';
+    const faultLog = new ClientLog(this.#log, this.#services.clock.monotonicMs);
     try {
       this.#resp = await RespServer.start({
         services: this.#services,
@@ -285,7 +287,8 @@ class DataThread {
         spare,
         onCutOff: () => row.add('slowConsumers', 1),
         onUnrecorded: endThread,
-        onFault: (fault) => this.#log.error({ err: fault }, 'a gRPC call failed inside the node'),
+        onFault: (fault) =>
+          faultLog.writeLine('error', 'a gRPC call failed inside the node', fault),
       });
     } catch (error) {
       this.#post({ kind: 'failed', setting, message: (error as Error).message });

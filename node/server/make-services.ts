@@ -7,6 +7,7 @@ import type { Services } from '../resp/resp-context.ts';
 import { SlicedReads } from '../resp/sliced-reads.ts';
 import { SlowLog } from '../resp/slow-log.ts';
 import { Tracking } from '../resp/tracking/tracking.ts';
+import { ClientLog } from '../runtime/client-log.ts';
 import { ClientTime } from '../runtime/client-time.ts';
 import type { Logger } from '../runtime/log.ts';
 import { Rates } from '../runtime/rates.ts';
@@ -39,6 +40,7 @@ export function makeServices(
     queuedBytesMax: publicationBytes,
     subscriptionBytesMax: subscriptionBytes,
   });
+  const scriptLog = new ClientLog(log, clock.monotonicMs);
   const keyBytesMax = (): number => pubsub.freeBytes;
   return {
     engine,
@@ -64,7 +66,7 @@ export function makeServices(
       limitFactor: start.settings.scriptLimitFactor,
       promiseMs: () => settings().promiseMilliseconds,
       nowMicroseconds,
-      log: (isWarning, message) => log[isWarning ? 'warn' : 'info']({}, message),
+      log: (isWarning, message) => scriptLog.writeLine(isWarning ? 'warn' : 'info', message),
       count: (name) => row?.add(name, 1),
     }),
     infoBaseline: new InfoBaseline(),
