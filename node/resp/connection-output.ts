@@ -166,7 +166,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     }
     const isFirst = this.isEmpty;
     const [first] = frame;
-    if (frame.length === 1 && first !== undefined) {
+    if (frame.length === 1 && first !== undefined && first.length < limits.shortChunkBytes) {
       outbox.append(this, first, first.length);
       return isFirst;
     }

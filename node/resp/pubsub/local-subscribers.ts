@@ -137,7 +137,7 @@ export class LocalSubscribers {
         delivery.current = next.value;
       }
       const { listeners, frames, isAlias } = delivery.current;
-      const isOver = time.isOverAfter(delivery.publication.message.length + costOfPush);
+      const isOver = time.isOverAfter(frames.bytes + costOfPush);
       if (isOver || this.#writes >= serverLimits.pushWritesMax) return false;
       const next = listeners.next();
       if (next.done === true) {
