@@ -27,6 +27,7 @@ import { checkLeases } from './phases/check-leases.ts';
 import { templateOf } from './phases/choose-pod-template.ts';
 import { ensurePeerSecret } from './phases/ensure-peer-secret.ts';
 import { endedPodsOf, hibernate } from './phases/hibernate.ts';
+import { retainVolumes } from './phases/manage-volumes.ts';
 import { moveEmptyPod } from './phases/move-empty-pod.ts';
 import { provisionObjects } from './phases/provision-objects.ts';
 import { recoverShards } from './phases/recover-shards.ts';
@@ -164,6 +165,7 @@ async function endJobs(tools: Tools, view: View, key: ObjectKey): Promise<void> 
 async function runPhases(context: Context, view: View, failures: number): Promise<void> {
   const { findings, cluster, resolved } = context;
   try {
+    await retainVolumes(context);
     await observeRestore(context, view);
     if (resolved.problems.length > 0) {
       await recoverDespiteSpec(context);

@@ -107,6 +107,27 @@ describe('the volumes of a cluster', () => {
     }
   });
 
+  for (const [state, change] of [
+    ['running', {}],
+    ['paused', { paused: true }],
+    ['hibernating', { hibernate: true }],
+    ['invalid', { resources: { limits: { memory: '1Mi' } } }],
+    ['stateless', { persistence: { ...persistence, mode: 'Disabled' } }],
+  ] as const) {
+    it(`stay if whenDeleted becomes Retain before the deletion of a ${state} cluster`, async () => {
+      world.create({
+        replicationFactor: 3,
+        persistence: { ...persistence, whenDeleted: 'Delete' },
+      });
+      await world.settle();
+      world.editSpec({ persistence, ...change });
+      await world.settle();
+      world.api.objects.delete(resourceTypes.RDbCluster, world.cluster as never);
+      expect(claimNames()).to.have.length(3);
+      expect(world.find(resourceTypes.Secret, 'demo-volumes')).to.not.equal(undefined);
+    });
+  }
+
   it('of an earlier cluster are not used', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

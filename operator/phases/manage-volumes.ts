@@ -31,6 +31,21 @@ export async function manageVolumes(context: Context): Promise<void> {
   }
 }
 
+/**
+ * Applies `whenDeleted: Retain`. Nothing may delay this, not even a pause or a mistake in the spec, because the
+ * deletion of the cluster is a usual next step.
+ */
+export async function retainVolumes({ observed, cluster, tools }: Context): Promise<void> {
+  if (cluster.spec.persistence?.whenDeleted !== 'Retain') return;
+  for (const claim of keptClaims(observed.claims)) {
+    const owners = claim.metadata.ownerReferences ?? [];
+    const ownerReferences = owners.filter(({ uid }) => uid !== cluster.metadata.uid);
+    if (ownerReferences.length === owners.length) continue;
+    const retained = { ...claim, metadata: { ...claim.metadata, ownerReferences } };
+    await tools.api.replace(resourceTypes.PersistentVolumeClaim, retained);
+  }
+}
+
 /** Applies `size` and `whenDeleted` to the volumes of a stopped cluster, and deletes none. */
 export async function updateStoppedVolumes(context: Context): Promise<void> {
   const { observed, cluster, resolved } = context;
@@ -101,19 +116,16 @@ async function updateClaim(
   }
 }
 
-/** Kubernetes deletes a claim with its owner. */
+/** Kubernetes deletes a claim with its owner. `retainVolumes` removes the owner again. */
 function withOwner(
   cluster: RDbCluster,
   claim: KubernetesObject,
   { whenDeleted }: Persistence,
 ): KubernetesObject {
   const owners = claim.metadata.ownerReferences ?? [];
-  const others = owners.filter(({ uid }) => uid !== cluster.metadata.uid);
-  const isOwned = others.length < owners.length;
-  if (isOwned === (whenDeleted === 'Delete')) return claim;
-  const ownerReferences = isOwned
-    ? others
-    : [...others, { ...ownerReference(cluster), controller: false }];
+  const isOwned = owners.some(({ uid }) => uid === cluster.metadata.uid);
+  if (whenDeleted === 'Retain' || isOwned) return claim;
+  const ownerReferences = [...owners, { ...ownerReference(cluster), controller: false }];
   return { ...claim, metadata: { ...claim.metadata, ownerReferences } };
 }
 
