@@ -13,6 +13,8 @@ export const limits = {
   secureBytesMax: 16 * 1024,
   /** The number of these replies. More: their objects use more memory. */
   secureWritesMax: 16,
+  /** Longer output goes to TLS in such pieces. With the overhead of its record, one fits into a buffer of 16 KiB. */
+  securePieceBytes: 16 * 1024 - 64,
   /** A paused connection with TLS begins no further read if so much input waits. Longer: slow readers use more memory. */
   secureReadAheadBytes: 16 * 1024,
   /** Bytes that a relay passes to TLS at once. Longer: TLS keeps a larger buffer, and decrypts more for a paused reader. */

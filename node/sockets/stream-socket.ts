@@ -10,6 +10,10 @@ export class StreamSocket implements ByteSocket {
   readonly #isSecure: boolean;
   #waits = false;
   #unsentWrites = 0;
+  /** With TLS: the bytes that it has not got yet. Their writers wait for `sent`, and bound them. */
+  readonly #queue: Uint8Array[] = [];
+  #queuedBytes = 0;
+  #isEnded = false;
 
   constructor(socket: Socket, listener: SocketListener) {
     this.#socket = socket;
@@ -29,7 +33,7 @@ export class StreamSocket implements ByteSocket {
   }
 
   get unsentBytes(): number {
-    return this.#socket.writableLength;
+    return this.#socket.writableLength + this.#queuedBytes;
   }
 
   get isPaused(): boolean {
@@ -42,20 +46,51 @@ export class StreamSocket implements ByteSocket {
 
   write(bytes: Uint8Array): boolean {
     const socket = this.#socket;
-    if (socket.destroyed || socket.writableEnded) return true;
+    if (socket.destroyed || socket.writableEnded || this.#isEnded) return true;
     // TLS always sends later. A copy is cheaper than to wait after each reply.
     const isCopied =
       this.#isSecure &&
+      this.#queuedBytes === 0 &&
       this.#unsentWrites < limits.secureWritesMax &&
       socket.writableLength + bytes.length <= limits.secureBytesMax;
     // An empty write can end the process (relayed-socket.ts).
     if (bytes.length > 0) {
-      socket.write(isCopied ? this.#copyBytes(bytes) : bytes, this.#onSent);
-      this.#unsentWrites++;
+      if (isCopied) this.#writeChunk(this.#copyBytes(bytes));
+      else if (this.#isSecure) this.#queueBytes(bytes);
+      else this.#writeChunk(bytes);
     }
-    if (isCopied || socket.writableLength === 0) return true;
+    if (isCopied || this.unsentBytes === 0) return true;
     this.#waits = true;
     return false;
+  }
+
+  #writeChunk(bytes: Uint8Array): void {
+    this.#socket.write(bytes, this.#onSent);
+    this.#unsentWrites++;
+  }
+
+  #queueBytes(bytes: Uint8Array): void {
+    this.#queue.push(bytes);
+    this.#queuedBytes += bytes.length;
+    this.#writePiece();
+  }
+
+  /** TLS keeps a buffer of its longest write until the connection ends. So it gets one short piece at a time. */
+  #writePiece(): void {
+    const socket = this.#socket;
+    if (this.#unsentWrites > 0 || this.#queuedBytes === 0 || !socket.writable) return;
+    socket.cork();
+    for (let room: number = limits.securePieceBytes; room > 0 && this.#queuedBytes > 0; ) {
+      const first = this.#queue[0] as Uint8Array;
+      const part = first.subarray(0, room);
+      if (part.length === first.length) this.#queue.shift();
+      else this.#queue[0] = first.subarray(room);
+      room -= part.length;
+      this.#queuedBytes -= part.length;
+      this.#writeChunk(part);
+    }
+    socket.uncork();
+    if (this.#isEnded && this.#queuedBytes === 0) socket.end();
   }
 
   /** The pool of `Buffer.from` is faster, but each waiting copy could keep one alive. */
@@ -65,7 +100,9 @@ export class StreamSocket implements ByteSocket {
 
   readonly #onSent = (error?: Error | null): void => {
     this.#unsentWrites--;
-    if (error || !this.#waits || this.#socket.writableLength > 0) return;
+    if (error) return;
+    this.#writePiece();
+    if (!this.#waits || this.unsentBytes > 0) return;
     this.#waits = false;
     this.#listener.sent();
   };
@@ -79,7 +116,8 @@ export class StreamSocket implements ByteSocket {
   }
 
   end(): void {
-    this.#socket.end();
+    this.#isEnded = true;
+    if (this.#queuedBytes === 0) this.#socket.end();
   }
 
   destroy(): void {
