@@ -17,6 +17,7 @@ import type { Subscriber } from './pubsub/subscriptions.ts';
 import { RedirectRewriter } from './redirect-rewriter.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { Reply } from './resp-reply.ts';
+import { SharedOutput } from './shared-output.ts';
 import type { SpoolingSocket } from './spooling-socket.ts';
 
 const lineEnd = Buffer.from('\r\n');
@@ -39,8 +40,9 @@ export class ConnectionOutput implements Recipient, Subscriber {
   #long: LongReply | undefined;
   #choked = false;
   #chokedSinceMs = 0;
-  /** While the client is choked: the bytes written since then, and those of them that it has read. */
+  /** All bytes that the socket has got. */
   #writtenBytes = 0;
+  /** While the client is choked: those of them that it had read at its last progress. */
   #readBytes = 0;
   /** The unsent bytes of the socket stay in the arena, so they count as no extra memory. */
   #isUnsentInArena = false;
@@ -50,6 +52,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
   #tail: Buffer[] | undefined;
   /** Only for clients that get messages. */
   #pushes: PushQueue | undefined;
+  #shared: SharedOutput | undefined;
   #isInReply = false;
 
   constructor(
@@ -174,7 +177,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     for (const part of frame) {
       // All subscribers share a long part.
       if (part.length < limits.shortChunkBytes) this.write(part);
-      else this.#write(part, false);
+      else this.#write(part, 'shared');
     }
     return true;
   }
@@ -225,14 +228,14 @@ export class ConnectionOutput implements Recipient, Subscriber {
    * Writes to the socket; called by the outbox. Returns false if the socket still uses the bytes.
    */
   write(bytes: Uint8Array): boolean {
-    if (!this.#choked || this.isClosed) return this.#write(bytes, false);
+    if (!this.#choked || this.isClosed) return this.#write(bytes, 'own');
     // Messages continue to arrive. Each waiting write would keep its objects and a whole outbox alive.
     this.#tail ??= [];
     this.#tail.push(copyChunks([bytes]));
     compactLastChunk(this.#tail);
     if (bytesOf(this.#tail) >= limits.shortChunkBytes) this.#writeTail();
     else {
-      this.#noticeProgress(0);
+      this.#noticeProgress();
       this.#countUnsent();
     }
     return true;
@@ -242,7 +245,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     const tail = this.#tail;
     if (tail === undefined) return;
     this.#tail = undefined;
-    this.#write(tail.length === 1 ? (tail[0] as Buffer) : copyChunks(tail), false);
+    this.#write(tail.length === 1 ? (tail[0] as Buffer) : copyChunks(tail), 'own');
   }
 
   /** Sends all output, and then closes this side of the connection. */
@@ -252,24 +255,28 @@ export class ConnectionOutput implements Recipient, Subscriber {
     this.#socket.end();
   }
 
-  #write(bytes: Uint8Array, inArena: boolean): boolean {
+  #write(bytes: Uint8Array, memory: 'own' | 'arena' | 'shared'): boolean {
     this.#writeTail();
     if (this.#socket.destroyed) {
       return true;
     }
     this.#context.statistics.addOutputBytes(bytes.length);
+    this.#writtenBytes += bytes.length;
     if (this.#socket.write(bytes)) {
       return true;
+    }
+    if (memory === 'shared') {
+      this.#shared ??= new SharedOutput(this.#context.unsent);
+      this.#shared.addPart(bytes, this.#writtenBytes - bytes.length);
     }
     if (!this.#choked) {
       this.#choked = true;
       this.#chokedSinceMs = this.#context.clock.monotonicMs();
-      this.#writtenBytes = 0;
-      this.#readBytes = -this.#socket.unsentBytes;
+      this.#readBytes = this.#sentBytes;
     } else {
-      this.#noticeProgress(bytes.length);
+      this.#noticeProgress();
     }
-    this.#isUnsentInArena = inArena;
+    this.#isUnsentInArena = memory === 'arena';
     this.#countUnsent();
     return false;
   }
@@ -282,18 +289,24 @@ export class ConnectionOutput implements Recipient, Subscriber {
 
   /** Reports the memory of a choked client. This can disconnect it. */
   #countUnsent(): void {
-    const inSocket = this.#isUnsentInArena ? 0 : this.#socket.unsentBytes;
+    const sharedBytes = this.#shared?.releaseSent(this.#sentBytes) ?? 0;
+    const inSocket = this.#isUnsentInArena ? 0 : this.#socket.unsentBytes - sharedBytes;
     const waiting = memoryOf(this.#tail ?? []) + (this.#pushes?.memoryBytes ?? 0);
-    this.#context.unsent.set(this, inSocket + waiting + this.#commandBytes);
+    const objects = this.#shared?.objectBytes ?? 0;
+    this.#context.unsent.set(this, inSocket + waiting + objects + this.#commandBytes);
+  }
+
+  /** All bytes that the kernel has accepted. */
+  get #sentBytes(): number {
+    return this.#writtenBytes - this.#socket.unsentBytes;
   }
 
   /**
    * Messages arrive although the client has not read the earlier ones. If it reads, it doesn't count as choked for
    * longer and longer.
    */
-  #noticeProgress(bytes: number): void {
-    this.#writtenBytes += bytes;
-    const readBytes = this.#writtenBytes - this.#socket.unsentBytes;
+  #noticeProgress(): void {
+    const readBytes = this.#sentBytes;
     if (readBytes <= this.#readBytes) return;
     this.#readBytes = readBytes;
     this.#chokedSinceMs = this.#context.clock.monotonicMs();
@@ -309,6 +322,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
   onSent(): void {
     this.#choked = false;
     this.#commandBytes = 0;
+    this.#shared?.releaseAll();
     this.#context.unsent.delete(this);
     this.#context.outbox.releaseBuffer(this);
     this.#writeTail();
@@ -334,7 +348,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
     if (this.#choked || time.isOver) {
       return false;
     }
-    if (long?.send((bytes) => this.#write(bytes, true) && !time.isOver) !== true) {
+    if (long?.send((bytes) => this.#write(bytes, 'arena') && !time.isOver) !== true) {
       return false;
     }
     this.#long = undefined;
@@ -354,6 +368,8 @@ export class ConnectionOutput implements Recipient, Subscriber {
   /** Drops the connection, and the replies that are not sent. */
   destroy(): void {
     this.#socket.destroy();
+    // The bound must see at once that it has room again, or it disconnects further clients.
+    this.#shared?.releaseAll();
   }
 
   /**
@@ -362,6 +378,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
   free(): void {
     void this.#context.pubsub.removeClient(this);
     this.#context.tracking.stop(this);
+    this.#shared?.releaseAll();
     this.#context.unsent.delete(this);
     this.#releaseHeld();
     this.#long?.unpin();

@@ -29,6 +29,8 @@ export class UnsentReplies {
   readonly #options: UnsentRepliesOptions;
   /** Unsent bytes by reader, longest wait first. */
   readonly #readers = new Map<SlowReader, number>();
+  /** The number of readers of each shared part. */
+  readonly #shared = new Map<Uint8Array, number>();
   #bytes = 0;
 
   constructor(options: UnsentRepliesOptions) {
@@ -50,6 +52,14 @@ export class UnsentReplies {
       if (this.#bytes <= this.#options.bytesMax) break;
       if (waiting > 0) this.cutOff(slowest);
     }
+  }
+
+  /** Adds or removes one reader of bytes that several clients get. They count while they have any. */
+  share(bytes: Uint8Array, by: 1 | -1): void {
+    const before = this.#shared.get(bytes) ?? 0;
+    if (before + by === 0) this.#shared.delete(bytes);
+    else this.#shared.set(bytes, before + by);
+    if (before === 0 || before + by === 0) this.#count(by * bytes.length);
   }
 
   /** The client has read everything, or its connection is closed. */

@@ -128,6 +128,37 @@ describe('publish/subscribe on one node', () => {
       { bounds: { inputBytes: 2 ** 20, outputBytes: 2 ** 23 } },
     ));
 
+  for (const [what, channel, text] of [
+    ['text', 'news', 'x'.repeat(7_000_000)],
+    ['channel', 'n'.repeat(7_000_000), 'x'],
+  ] as const) {
+    it(`counts a long ${what} once while many clients read it`, () =>
+      withClient(
+        async (publisher, { port, statistics }) => {
+          await using stack = new AsyncDisposableStack();
+          const clients: RawClient[] = [];
+          for (let index = 0; index < 8; index++) {
+            const client = stack.use(await RawClient.connect(port));
+            await runCommand(client, 'PSUBSCRIBE', `n${'?'.repeat(index % 2)}*`);
+            client.socket.pause();
+            clients.push(client);
+          }
+          // More than the bound in all, so the first messages must be released.
+          for (let round = 0; round < 3; round++) {
+            expect(await runCommand(publisher, 'PUBLISH', channel, text)).to.equal(clients.length);
+            for (const client of clients) {
+              client.socket.resume();
+              const words = (await readReply(client)) as string[];
+              expect(words[2] === channel && words[3] === text).to.equal(true);
+              client.socket.pause();
+            }
+          }
+          expect(statistics.sum('slowConsumers')).to.equal(0);
+        },
+        { bounds: { inputBytes: 2 ** 26, outputBytes: 2 ** 23 } },
+      ));
+  }
+
   it('sends messages between the replies of a client, and never inside of one', () =>
     withClient(async (client, { port }) => {
       await using publisher = await RawClient.connect(port);
