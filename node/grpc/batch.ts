@@ -358,7 +358,7 @@ class BatchRun {
     }
     if (!this.#leads(shard)) return true;
     if (one.id !== undefined) {
-      const begun = this.#retries.beginWrite(shard, one.id);
+      const begun = this.#retries.beginWrite(shard, one.id, operation.kind);
       this.#awaitingOutcome.delete(one.index);
       if (begun.kind === 'result') this.results[one.index] = begun.result;
       if (begun.kind === 'wait') {

@@ -163,6 +163,17 @@ describe('KeyValue over gRPC', () => {
     });
   });
 
+  it('refuses the request ID of an earlier write of another kind', async () => {
+    const session = sessionId(Date.now(), (rest) => rest.fill(9));
+    const requestId = { session, number: 1n, answeredBelow: 0n };
+    await set('a', '1', { requestId });
+    const { keyValue } = service.harness;
+    const request = IncrementRequest.fromPartial({ key: bytes('a'), requestId });
+    const failure = await failureOf(callUnary(keyValue, keyValue.increment, request));
+    expect(failure).to.include({ reason: 'INVALID' });
+    expect((await get('a')).value).to.deep.equal(bytes('1'));
+  });
+
   it('names the invalid field', async () => {
     const requestId = { session: new Uint8Array(16), number: 1n, answeredBelow: 0n };
     await set('ok', '1', { requestId });

@@ -6,7 +6,7 @@ import type { RequestId as WireRequestId } from '@r-db/proto/generated/rdb/v1/co
 import type { OperationError } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { OperationResult as WireResult } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
-import type { OperationResult } from '../engine/typed-operations.ts';
+import type { Operation, OperationResult } from '../engine/typed-operations.ts';
 import type { RequestId } from '../replication/core/session-table.ts';
 import type { GrpcContext } from './grpc-context.ts';
 import { operationError } from './status.ts';
@@ -33,14 +33,14 @@ export class Retries {
   }
 
   /** Must be called on the leader, because only its session table is current. */
-  beginWrite(shard: number, id: RequestId): Begun {
+  beginWrite(shard: number, id: RequestId, kind: Operation['kind']): Begun {
     const { sessions, clock } = this.#context;
     const found = sessions(shard)?.beginRequest(id, clock.nowMs());
     switch (found?.kind) {
       case 'answered':
         // After a failover, fewer replicas may hold the write than an acknowledged write needs.
         if (!this.#hasEnoughReplicas(shard)) return { kind: 'wait' };
-        return { kind: 'result', result: WireResult.decode(found.result) };
+        return { kind: 'result', result: decodeAnswer(found.result, id, kind) };
       case 'ended':
         return { kind: 'result', result: errorResult(sessionEnded(shard, id)) };
       case 'pending':
@@ -115,6 +115,19 @@ export function requestIdOf(
     number: Number(number) + (own === undefined ? index : 0),
     answeredBelow: Number(answeredBelow),
   };
+}
+
+/** Returns an error if the stored answer can't belong to this write. */
+function decodeAnswer(
+  stored: Uint8Array,
+  { number }: RequestId,
+  kind: Operation['kind'],
+): WireResult {
+  const answer = WireResult.decode(stored);
+  const earlier = answer.outcome?.$case;
+  if (earlier === kind || earlier === 'error') return answer;
+  const message = `request_id.number ${number} belongs to an earlier ${earlier}: give each write of a session its own number`;
+  return errorResult(operationError('INVALID', message));
 }
 
 function sessionEnded(shard: number, { number }: RequestId): OperationError {
