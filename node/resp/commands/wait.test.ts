@@ -32,6 +32,15 @@ describe('WAIT', () => {
       expect(await readReply(client)).to.equal(2);
     }));
 
+  it('counts the replicas of all shards at a node that leads none', () =>
+    withClient(async (client, { engine, topology, port }) => {
+      const alone = ownTopology(4, { host: '127.0.0.1', port }, 2);
+      const inSync = ['demo-1', 'demo-2'];
+      topology.set({ ...alone, shards: alone.shards.map((shard) => ({ ...shard, inSync })) });
+      for (const { shard } of alone.shards) engine.publish(shard, { role: 'elsewhere' });
+      await client.expect(['WAIT', '1', '5'], ':1\r\n');
+    }));
+
   it('leaves nothing behind, and is not a slow command', () =>
     withClient(async (client, { services }) => {
       await client.expect(['WAIT', '1', '30'], ':0\r\n');

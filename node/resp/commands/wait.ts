@@ -8,7 +8,7 @@ import { parseInteger, type ServerCommand } from './command.ts';
  * WAIT numreplicas timeout. A write gets its reply only after every in-sync replica has it. So WAIT
  * can only wait until more replicas are in sync. It considers the shards that this connection wrote
  * to, or all shards led here if it wrote to none, and returns the number of in-sync followers of
- * the shard with the fewest.
+ * the shard with the fewest. A node that leads none considers all shards.
  */
 export const wait: ServerCommand = {
   name: 'WAIT',
@@ -44,8 +44,9 @@ export const wait: ServerCommand = {
 const forEver = 2 ** 31 - 1;
 
 function replicasOf({ engine, topology }: Services, written: readonly number[]): number {
-  const shards = written.length > 0 ? written : ledShards(engine);
   const known = topology.current()?.shards ?? [];
+  const own = written.length > 0 ? written : ledShards(engine);
+  const shards = own.length > 0 ? own : known.map(({ shard }) => shard);
   const counts = shards.map((shard) => (findShard(known, shard)?.inSync.length ?? 1) - 1);
   return counts.length === 0 ? 0 : Math.max(0, Math.min(...counts));
 }
