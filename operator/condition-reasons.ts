@@ -30,7 +30,7 @@ export const reasons = {
   Ready: {
     Ready: {
       status: true,
-      meaning: 'Every shard has a serving leader, and the state matches the spec.',
+      meaning: 'Every shard has a serving leader, and all pods and copies are up to date.',
       action: nothing,
     },
     Creating: { status: false, meaning: 'The cluster is being created.', action: nothing },

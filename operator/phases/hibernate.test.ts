@@ -41,6 +41,21 @@ describe('hibernation', () => {
     expect(world.eventReasons()).to.include('Hibernating').and.not.to.include('Unavailable');
   });
 
+  for (const [state, change] of [
+    ['paused', { paused: true }],
+    ['invalid', { resources: { limits: { memory: '1Mi' } } }],
+  ] as const) {
+    it(`is not reported while the pods of a ${state} cluster continue`, async () => {
+      world.create({ replicationFactor: 3, persistence });
+      await world.settle();
+      world.editSpec({ hibernate: true, ...change });
+      await world.settle();
+      expect(pods()).to.have.length(3);
+      expect(world.condition('Available')?.status).to.equal('True');
+      expect(world.reasonOf('Ready')).to.not.equal('Hibernating');
+    });
+  }
+
   it('ends with all data, even if the operator restarts meanwhile', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

@@ -18,6 +18,7 @@ export function isHibernating(context: Context): boolean {
   if (cluster.spec.hibernate !== true || resolved.persistence === undefined) return false;
   if (hasPodsWithoutSet(context) || awaitsFirstData(context)) return false;
   const isStopped = observed.statefulSet?.spec?.['replicas'] === 0;
+  if (!isStopped && (cluster.spec.paused || resolved.problems.length > 0)) return false;
   if (!isStopped && isRunning(findings.restoreJob)) return false;
   if (!isStopped && observed.nodes.some((node) => hasDeletedClaim(observed, node))) return false;
   return observed.nodes.every(({ pod }) => pod === undefined || usesVolume(pod.spec));
