@@ -178,6 +178,8 @@ export class CommandRunner {
         output.emit(engine.output, outputEnd);
       }
       output.uncommitted?.endCall(silent ? 0 : executed, engine.gathered);
+      // The head of the value is already in the output, so no message must follow it.
+      if (stop === Stop.LongValue) this.#beginLongValue(silent);
       if (stop === Stop.OutputFull || stop === Stop.LongValue || output.isInReply) {
         output.endPart(engine.isInReply(this.#handle));
       }
@@ -261,12 +263,8 @@ export class CommandRunner {
         this.blocked = 'parked';
         this.#park(result);
         return false;
-      case Stop.LongValue: {
-        const { address, offset, length } = result;
-        this.blocked = 'sending';
-        this.#output.beginLongValue(new LongValue({ engine, address, offset, length, silent }));
+      case Stop.LongValue:
         return false;
-      }
       case Stop.ProtocolError:
         statistics.add('protocolErrors', 1);
         this.#owner.finish();
@@ -277,6 +275,13 @@ export class CommandRunner {
       default:
         return unreachable(stop);
     }
+  }
+
+  #beginLongValue(silent: boolean): void {
+    const { engine } = this.#context;
+    const { address, offset, length } = engine.result;
+    this.blocked = 'sending';
+    this.#output.beginLongValue(new LongValue({ engine, address, offset, length, silent }));
   }
 
   #park(result: ExecuteResult): void {

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -158,6 +159,24 @@ describe('publish/subscribe on one node', () => {
         { bounds: { inputBytes: 2 ** 26, outputBytes: 2 ** 23 } },
       ));
   }
+
+  it('sends no message into a long value that follows a reply in parts', () =>
+    withClient(async (client, { port }) => {
+      await using publisher = await RawClient.connect(port);
+      const value = 'v'.repeat(12_000_000);
+      await publisher.expect(['SET', 'k', value], '+OK\r\n');
+      await runCommand(client, 'HELLO', '3');
+      await runCommand(client, 'SUBSCRIBE', 'news');
+      client.socket.pause();
+      client.socket.cork();
+      client.command('MGET', 'k').command('GET', 'k').socket.uncork();
+      // The first reply has begun, and fills the socket.
+      while (client.socket.readableLength === 0) await nextTurn();
+      await publisher.expect(['PUBLISH', 'news', 'text'], ':1\r\n');
+      client.socket.resume();
+      const replies = [await readReply(client), await readReply(client), await readReply(client)];
+      expect(replies.filter((reply) => String(reply) === value)).to.have.length(2);
+    }));
 
   it('sends messages between the replies of a client, and never inside of one', () =>
     withClient(async (client, { port }) => {
