@@ -32,6 +32,8 @@ export class UnsentReplies {
   /** The number of readers of each shared part. */
   readonly #shared = new Map<Uint8Array, number>();
   #bytes = 0;
+  /** The part of them that waits for commits. */
+  #heldBytes = 0;
 
   constructor(options: UnsentRepliesOptions) {
     this.#options = options;
@@ -48,8 +50,12 @@ export class UnsentReplies {
   set(reader: SlowReader, bytes: number): void {
     this.#count(bytes - (this.#readers.get(reader) ?? 0));
     this.#readers.set(reader, bytes);
+    this.#makeRoom(0);
+  }
+
+  #makeRoom(bytes: number): void {
     for (const [slowest, waiting] of this.#readers) {
-      if (this.#bytes <= this.#options.bytesMax) break;
+      if (this.#bytes + bytes <= this.#options.bytesMax) break;
       if (waiting > 0) this.cutOff(slowest);
     }
   }
@@ -69,16 +75,19 @@ export class UnsentReplies {
   }
 
   /**
-   * Counts replies that wait for a commit. Returns false if they exceed the bound; then nothing is
-   * counted.
+   * Counts replies that wait for a commit. Slow readers must make room for them. Returns false if they
+   * exceed the bound on their own; then nothing is counted.
    */
   hold(bytes: number): boolean {
-    if (this.#bytes + bytes > this.#options.bytesMax) return false;
+    if (this.#heldBytes + bytes > this.#options.bytesMax) return false;
+    this.#makeRoom(bytes);
+    this.#heldBytes += bytes;
     this.#count(bytes);
     return true;
   }
 
   release(bytes: number): void {
+    this.#heldBytes -= bytes;
     this.#count(-bytes);
   }
 
