@@ -6,10 +6,13 @@ import { serverLimits } from './limits.ts';
 
 const { clientLogBytesMax, clientLogPeriodMs } = serverLimits;
 
-function openLog() {
+function openLog(level = 'info') {
   const lines: string[] = [];
   const time = { nowMs: 0 };
-  const log = new ClientLog(pino({}, { write: (line) => lines.push(line) }), () => time.nowMs);
+  const log = new ClientLog(
+    pino({ level }, { write: (line) => lines.push(line) }),
+    () => time.nowMs,
+  );
   return { lines, time, log };
 }
 
@@ -22,6 +25,13 @@ describe('the log of clients', () => {
       expect(Buffer.byteLength(lines.slice(0, -1).join(''))).to.be.below(clientLogBytesMax);
     });
   }
+
+  it('counts no lines below its level', () => {
+    const { lines, log } = openLog('warn');
+    for (let count = 0; count < 1000; count++) log.writeLine('info', 'flood');
+    log.writeLine('warn', 'warning');
+    expect(lines).to.have.length(1);
+  });
 
   it('continues in the next period, and counts the dropped lines', () => {
     const { lines, time, log } = openLog();

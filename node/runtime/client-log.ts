@@ -8,19 +8,20 @@ import type { Logger } from './log.ts';
 type Level = 'info' | 'warn' | 'error';
 
 export class ClientLog {
-  readonly #log: Pick<Logger, Level>;
+  readonly #log: Pick<Logger, Level | 'isLevelEnabled'>;
   readonly #monotonicMs: () => number;
   #periodEndMs = Number.NEGATIVE_INFINITY;
   #bytesLeft = 0;
   #leftOut = 0;
 
-  constructor(log: Pick<Logger, Level>, monotonicMs: () => number) {
+  constructor(log: Pick<Logger, Level | 'isLevelEnabled'>, monotonicMs: () => number) {
     this.#log = log;
     this.#monotonicMs = monotonicMs;
   }
 
   /** Logs a line, unless this period has used its bytes. The next line has the number of dropped ones in `leftOut`. */
   writeLine(level: Level, message: string, err?: unknown): void {
+    if (!this.#log.isLevelEnabled(level)) return;
     const { clientLogBytesMax, clientLogLineBytes, clientLogPeriodMs } = serverLimits;
     const nowMs = this.#monotonicMs();
     if (nowMs >= this.#periodEndMs) {
