@@ -36,7 +36,7 @@ import {
 import { RequestMemory } from './request-memory.ts';
 import { resetStream } from './reset-stream.ts';
 import { noRoomError, toStatus } from './status.ts';
-import { countAnswerBytes } from './unsent-answers.ts';
+import { type AnswerConnection, countAnswerBytes } from './unsent-answers.ts';
 
 type Call = Parameters<ServerInterceptor>[1];
 
@@ -48,11 +48,10 @@ interface CallInside extends Call {
   decompressAndMaybePush?: (entry: { readonly compressedMessage: Buffer }) => Promise<void>;
 }
 
-interface CallShape {
+interface CallShape extends AnswerConnection {
   readonly messageBytesMax: number;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
-  readonly closeConnection: () => void;
 }
 
 /** Returns the private fields of a call. */
@@ -85,7 +84,7 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
 export function boundCall(
   call: Call,
   memory: CallMemory,
-  { messageBytesMax, requestStream, responseStream, closeConnection }: CallShape,
+  { messageBytesMax, requestStream, responseStream, ...connection }: CallShape,
 ): CallRefusal {
   const { stream, metadata, decoder } = insideOf(call);
   const refusal = new CallRefusal(call, stream);
@@ -116,7 +115,7 @@ export function boundCall(
   attachShare(metadata, share);
   attachShare(stream, share);
   countDecompression(call, share);
-  const watchUnsent = countAnswerBytes(stream, share, closeConnection);
+  const watchUnsent = countAnswerBytes(stream, share, connection);
   stream.once('close', () => {
     share.close();
     watchUnsent();

@@ -48,6 +48,7 @@ import { ReadPace } from './read-pace.ts';
 import { reflectionService, ServiceV1, ServiceV1alpha } from './reflection-service.ts';
 import { screenCalls } from './screen-calls.ts';
 import { StrangerFloods } from './stranger-floods.ts';
+import { TlsBuffers } from './tls-buffers.ts';
 import { reportTooLarge } from './too-large.ts';
 import { Tunnels } from './tunnels.ts';
 
@@ -138,6 +139,8 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   });
   const tunnels = new Tunnels(options.topology, (client) => places.admitTunnel(client));
   const sockets = new WeakMap<Http2Session, Socket>();
+  const buffers = options.spare && new TlsBuffers(options.spare);
+  const unsentCounters = new WeakMap<Http2Session, (bytes: number) => void>();
   const loggedIn = new WeakSet<Http2Session>();
   const server = new Server({
     'grpc.max_receive_message_length': messageBytesMax,
@@ -165,6 +168,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
           requestStream,
           responseStream,
           closeConnection: () => session && sockets.get(session)?.destroy(),
+          countUnsent: session && unsentCounters.get(session),
         });
         const paced = paceCall(call, options.time, () => holdCall({ metadata }));
         return requestStream ? refusal.countAnswers(paced) : paced;
@@ -179,6 +183,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     memory.cutOffLate();
     strangers.cutOffLate();
     places.closeEnded(monotonicMs());
+    buffers?.reclaimMemory(monotonicMs());
   }, callSweepMs).unref();
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const tls = options.certificates && new TlsAcceptor(options.certificates, ['h2']);
@@ -197,6 +202,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     if (socket === undefined) return;
     sockets.set(session, socket);
     pace.watchSession(session, socket);
+    if (buffers === undefined || session.encrypted !== true) return;
+    const connection = { retire: () => session.close(), destroy: () => socket.destroy() };
+    unsentCounters.set(session, buffers.addConnection(connection));
+    socket.once('close', () => buffers.removeConnection(connection));
   });
   screenCalls(http2ServerOf(server), options.onFault);
   const listeners = await startListeners({ injector, tls, tunnels, places }, options);

@@ -195,6 +195,10 @@ export const callBytesPerMsMin = 64;
 export const droppedAnswerMs = 20;
 /** After this time, the connection of such an answer is closed. Less would hit clients on slow networks. */
 export const stuckAnswerMs = 5_000;
+/** Connections with shorter TLS buffers stay, even if memory is short. Smaller: more clients must connect again. */
+export const retiredBufferBytesMin = 256 * 1024;
+/** Time for the running calls of a connection that must end because of this buffer. Longer: data can grow more meanwhile. */
+export const retiredConnectionMs = 5_000;
 /** How often the thread searches for clients whose time is over. */
 export const callSweepMs = 1_000;
 

@@ -6,11 +6,17 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { CallShare } from './call-memory.ts';
 import { droppedAnswerMs, smallAnswerBytes, stuckAnswerMs } from './limits.ts';
 
+export interface AnswerConnection {
+  readonly closeConnection: () => void;
+  /** Gets each change of the call's unsent bytes. */
+  readonly countUnsent?: ((bytes: number) => void) | undefined;
+}
+
 /** Returns a function to call when the call is closed or cut off. */
 export function countAnswerBytes(
   stream: ServerHttp2Stream,
   share: CallShare,
-  closeConnection: () => void,
+  { closeConnection, countUnsent }: AnswerConnection,
 ): () => void {
   let unsent = 0;
   let timer: NodeJS.Timeout | undefined;
@@ -30,8 +36,10 @@ export function countAnswerBytes(
       return false;
     }
     unsent++;
+    countUnsent?.(bytes);
     return write(answer, (error) => {
       share.release(bytes);
+      countUnsent?.(-bytes);
       if (--unsent === 0) stopWaiting();
       onSent(error);
     });
