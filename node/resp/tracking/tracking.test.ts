@@ -1,5 +1,7 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { User } from '../../access/user.ts';
 import { makeHarness, run } from '../../engine/testing/engine-harness.ts';
 import {
   expectReplies,
@@ -28,6 +30,23 @@ async function withTracker(
 const invalidated = (...keys: readonly string[]): unknown[] => ['invalidate', keys];
 
 describe('CLIENT TRACKING', () => {
+  it('checks a changed key once for all clients of a user', () =>
+    withTracker(['BCAST'], async (tracker, writer, { port }) => {
+      await using second = await RawClient.connect(port);
+      await runCommand(second, 'HELLO', '3');
+      await second.expect(['CLIENT', 'TRACKING', 'ON', 'BCAST'], '+OK\r\n');
+      const checks = mock.method(User.prototype, 'mayAccess');
+      try {
+        await writer.expect(['SET', 'a', '1'], '+OK\r\n');
+        for (const one of [tracker, second]) {
+          expect(await readReply(one)).to.deep.equal(invalidated('a'));
+        }
+        expect(checks.mock.callCount()).to.equal(1);
+      } finally {
+        checks.mock.restore();
+      }
+    }));
+
   it('refuses wrong options with the errors of Redis', () =>
     expectReplies([
       ['CLIENT TRACKING', "-ERR wrong number of arguments for 'client|tracking' command\r\n"],

@@ -8,6 +8,7 @@
  *
  * If the thread can't know which keys have changed, the clients must drop all. So a cache is never wrong for long.
  */
+import type { User } from '../../access/user.ts';
 import { ChangedKeys } from '../../engine/changed-keys.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
@@ -36,6 +37,8 @@ export interface TrackingContext extends Pick<Services, 'ask'> {
 
 /** The cost of a message for one client, expressed in bytes of commands. */
 const costOfPush = 512;
+/** The same for a change that one client must get. */
+const costOfChange = 16;
 
 /** The keys that a client must drop, and whether each has changed several times. `all`: any key can have changed. */
 type Changes = Map<string, boolean> | 'all';
@@ -228,8 +231,8 @@ export class Tracking {
       const reported = this.#reported;
       this.#reported = [];
       for (const key of [...keys, ...reported]) {
-        this.#addChange(key);
-        if (time.isOverAfter(this.#prefixes.costOfSearch)) await time.nextTurn();
+        const cost = this.#addChange(key) + this.#prefixes.costOfSearch;
+        if (time.isOverAfter(cost)) await time.nextTurn();
       }
       while (this.#keys.isFull) {
         // Without memory for its name, the key counts as changed.
@@ -248,13 +251,21 @@ export class Tracking {
     }
   }
 
-  #addChange(key: string): void {
+  /** Returns the cost of its work, expressed in bytes of commands. */
+  #addChange(key: string): number {
     for (const who of this.#manyKeys) this.#unsent.set(who, 'all');
     this.#manyKeys.clear();
     this.#invalidateKey(key);
+    // Thousands of clients can have the same user, and a key can be long.
+    const permitted = new Map<User, boolean>();
+    let clients = 0;
     for (const who of this.#prefixes.find(key)) {
-      if (who.client.user.mayAccess(Buffer.from(key, 'latin1'))) this.#addFor(who, key);
+      const { user } = who.client;
+      if (!permitted.has(user)) permitted.set(user, user.mayAccess(Buffer.from(key, 'latin1')));
+      if (permitted.get(user) === true) this.#addFor(who, key);
+      clients++;
     }
+    return clients * costOfChange + permitted.size * key.length;
   }
 
   #addFor(who: Subscriber, key: string): void {
@@ -275,7 +286,8 @@ export class Tracking {
     const { time } = this.#context;
     let writes = 0;
     for (const who of this.#unsent.keys()) {
-      if (time.isOverAfter(costOfPush) || writes >= serverLimits.pushWritesMax) {
+      // The names of one client can have megabytes.
+      if (time.isOver || writes >= serverLimits.pushWritesMax) {
         await time.nextTurn();
         writes = 0;
       }
