@@ -439,7 +439,8 @@ export class CommandRunner {
       const nowMs = clock.monotonicMs();
       // The replies are later than the commands, so they are the last activity.
       this.#client.activeMs = nowMs;
-      statistics.observeCommands((nowMs - arrivedMs) / 1000, commands);
+      // The time is 0 for the rest of a chunk whose first commands have their replies already.
+      statistics.observeCommands(arrivedMs === 0 ? 0 : (nowMs - arrivedMs) / 1000, commands);
     }
   }
 
