@@ -42,6 +42,17 @@ const containers = [...serverCommands.values()].filter(
 );
 
 describe('COMMAND', () => {
+  // Scripts only check the keys of their user, and whether it can write.
+  it('keeps the commands of administrators away from scripts', () => {
+    const reachable = commands.filter(
+      ({ runs, flags, adminSubcommands }) =>
+        runs !== 'server' &&
+        (flags.includes('admin') || adminSubcommands.length > 0) &&
+        !flags.includes('noscript'),
+    );
+    expect(reachable.map(({ name }) => name)).to.deep.equal([]);
+  });
+
   it('refuses as Redis does', () =>
     expectReplies([
       ['COMMAND FOO', "-ERR unknown subcommand 'FOO'. Try COMMAND HELP.\r\n"],
