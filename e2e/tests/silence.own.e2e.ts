@@ -3,10 +3,13 @@
  * from their peers.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ports } from '@r-db/operator/object-names.ts';
 import { expect } from 'chai';
 import { after, afterEach, before, describe, it } from 'mocha';
 import { cut, heal } from '../cluster/faults.ts';
 import { waitUntil } from '../cluster/run-command.ts';
+import { shardKeys } from '../history/keys.ts';
+import { RecordedConnection, type Reply } from '../history/recorded-connection.ts';
 import { nodePods } from '../support/demo.ts';
 import { testEnvironment } from '../support/environment.ts';
 import { againWithinMs, requireThree } from '../support/fault-clusters.ts';
@@ -18,7 +21,7 @@ import {
 } from '../support/fault-scenario.ts';
 import { kubectl, wait } from '../support/kubectl.ts';
 import { type Pod, signalPod } from '../support/pods.ts';
-import { ledBy } from '../support/shards.ts';
+import { ledBy, nodeOf, shardsOf } from '../support/shards.ts';
 
 /**
  * This is long enough for every promise to expire several times. The connections of the node stay
@@ -123,6 +126,37 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
     await wait('condition=InSync', 60, ...cluster);
   });
 
+  // Recorded clients leave such a node at their first error, so their histories don't test this.
+  it('a replaced leader that clients still reach: each command ends with an error', async () => {
+    await waitUntilLeadersReturn(three);
+    const readShard = async () => (await shardsOf(three.namespace, three.name))[0];
+    const [key = '', queue = ''] = shardKeys('replaced', three.shards)[0]?.registers ?? [];
+    const pods = await nodePods(three.namespace, three.name);
+    const findLeader = async (): Promise<Pod | undefined> => {
+      const node = nodeOf((await readShard())?.leader);
+      return pods.find(({ metadata }) => metadata.name === node);
+    };
+    const old = (await findLeader()) ?? expect.fail('shard 0 has no leader');
+    const waiting = sendCommand(old, ['BLPOP', queue, '0']);
+    await waitUntil('the command waits', 10_000, async () =>
+      JSON.stringify(await sendCommand(old, ['INFO', 'clients'])).includes('blocked_clients:1'),
+    );
+    await cut(old.status.podIP, 'api');
+    await cutFromPeers(old, 'both');
+    await waitUntil('another node accepts a write', 30_000, async () => {
+      const leader = (await findLeader()) ?? old;
+      return leader !== old && (await sendCommand(leader, ['SET', key, 'new'])).kind === 'text';
+    });
+    // The old copy lacks the key, so these commands would change nothing there.
+    const commands = [`GET ${key}`, `DEL ${key}`, `SET ${key} old XX`, `EXPIRE ${key} 1`];
+    const sent = commands.map((command) => sendCommand(old, command.split(' ')));
+    for (const reply of await Promise.all([waiting, ...sent])) {
+      expect(JSON.stringify(reply)).to.contain('CLUSTERDOWN');
+    }
+    await heal();
+    await wait('condition=InSync', 60, '-n', three.namespace, `rdb/${three.name}`);
+  });
+
   // These come last, because the first test would wait half a minute until the leaders return.
   it('a leader that is stopped for 10 s', async () => {
     const findings = await silence(
@@ -160,6 +194,13 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
     });
   });
 });
+
+/** Sends one command to the port `direct`, on a connection of its own. */
+async function sendCommand({ status }: Pod, words: readonly string[]): Promise<Reply> {
+  const address = `${status.podIP}:${ports.resp}`;
+  const connection = await RecordedConnection.open(address, { timeoutMs: silentMs });
+  return await connection.command(words).finally(() => connection.close());
+}
 
 function expectBelow({ figures }: Findings, ms: number): void {
   for (const [role, { reads, writes }] of figures) {
