@@ -13,7 +13,7 @@ export interface SecureConnection {
 
 interface Usage {
   unsentBytes: number;
-  /** The maximum of `unsentBytes`. A client with a small window causes a shorter buffer. */
+  /** Estimated length of the buffer: the maximum of `unsentBytes`. It is too high if the client has a small window. */
   bufferBytes: number;
   retiredMs?: number;
 }

@@ -439,7 +439,7 @@ export class CommandRunner {
       const nowMs = clock.monotonicMs();
       // The replies are later than the commands, so they are the last activity.
       this.#client.activeMs = nowMs;
-      // The time is 0 for the rest of a chunk whose first commands have their replies already.
+      // `arrivedMs` is 0 if the arrival is no longer known, as for the rest of a divided chunk.
       statistics.observeCommands(arrivedMs === 0 ? 0 : (nowMs - arrivedMs) / 1000, commands);
     }
   }

@@ -40,9 +40,9 @@ export class ConnectionOutput implements Recipient, Subscriber {
   #long: LongReply | undefined;
   #choked = false;
   #chokedSinceMs = 0;
-  /** All bytes that the socket has got. */
+  /** The number of bytes that were written to the socket. */
   #writtenBytes = 0;
-  /** While the client is choked: those of them that it had read at its last progress. */
+  /** While the client is choked: `#sentBytes` when it last read something. */
   #readBytes = 0;
   /** The unsent bytes of the socket stay in the arena, so they count as no extra memory. */
   #isUnsentInArena = false;

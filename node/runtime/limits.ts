@@ -256,8 +256,8 @@ export const serverLimits = {
   /** A command that waits for elements runs again after this time, because its shard can have another leader. */
   elementRetryMs: 500,
   /**
-   * Such a command makes no attempt for this many promises while those of its leader have ended. With `patiencePromises`,
-   * it then fails after the same time as on the port `any`.
+   * If its leader has no promises, such a command makes no attempt for this many promise lengths.
+   * With `patiencePromises`, it then fails after the same time as on the port `any`.
    */
   elementPatiencePromises: 8,
   /**

@@ -10,7 +10,7 @@ export class StreamSocket implements ByteSocket {
   readonly #isSecure: boolean;
   #waits = false;
   #unsentWrites = 0;
-  /** With TLS: the bytes that it has not got yet. Their writers wait for `sent`, and bound them. */
+  /** Output that waits for TLS. It counts in `unsentBytes`, which each caller bounds. */
   readonly #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #isEnded = false;
