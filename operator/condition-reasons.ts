@@ -234,6 +234,12 @@ export const reasons = {
       meaning: 'Returned copies are catching up with their leaders.',
       action: nothing,
     },
+    AwaitingVolumes: {
+      status: true,
+      meaning:
+        'All copies of some shards have ended, and nodes with their latest data have not read their volumes yet.',
+      action: 'Nothing while these nodes start. Otherwise bring them back, or follow the message.',
+    },
     RestoringShards: {
       status: true,
       meaning: 'The operator is restarting lost shards, or creating deleted Leases again.',

@@ -12,6 +12,7 @@ import type { ObservationHistory } from './observation-history.ts';
 import type { Observed } from './observe-cluster.ts';
 import type { CrowdedPod } from './plan/crowded-hosts.ts';
 import type { Acceptance } from './plan/data-loss-acceptance.ts';
+import type { AwaitedVolumes } from './plan/plan-recovery.ts';
 import type { Replacement } from './plan/plan-replacement.ts';
 import type { NodeFault } from './plan/pod-health.ts';
 import type { WantedPlacement } from './plan/wanted-placement.ts';
@@ -174,6 +175,8 @@ export interface Findings {
   readonly heldCopies: Map<number, string>;
   /** Nodes that have not read their volumes, although held shards may continue with these. */
   readonly missingVolumes: Set<string>;
+  /** Lost shards that still wait for the volumes of their members. */
+  readonly awaitedVolumes: Map<number, AwaitedVolumes>;
   /** Shards whose Lease is older than one that a node has seen. */
   readonly outdatedShards: Set<number>;
   /** Shards that seem lost, although a member of their in-sync set answers. */
@@ -221,6 +224,7 @@ export function newFindings(): Findings {
     heldEligible: new Set(),
     heldCopies: new Map(),
     missingVolumes: new Set(),
+    awaitedVolumes: new Map(),
     outdatedShards: new Set(),
     livingShards: new Set(),
     shardsWithoutLease: new Set(),

@@ -164,11 +164,13 @@ async function endJobs(tools: Tools, view: View, key: ObjectKey): Promise<void> 
 
 async function runPhases(context: Context, view: View, failures: number): Promise<void> {
   const { findings, cluster, resolved } = context;
+  let hasTriedRecovery = false;
   try {
     await retainVolumes(context);
     await observeRestore(context, view);
     if (resolved.problems.length > 0) {
-      await recoverDespiteSpec(context);
+      hasTriedRecovery = true;
+      await recoverDespiteFault(context);
       return recordLostShards(context);
     }
     if (cluster.spec.paused) return await planWithoutChanges(context);
@@ -180,6 +182,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await updateRunningNodes(context);
     await carryOutRequests(context);
     await updateAssignments(context);
+    hasTriedRecovery = true;
     await recoverShards(context);
     await reinstateReplicas(context);
     await restartLostShards(context);
@@ -195,13 +198,19 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     if (isApiError(error, 'Conflict', 'NotFound', 'AlreadyExists')) throw error;
     if (!isApiError(error) || failures < limits.failuresUnreported) throw error;
     findings.apiErrors.push(messageOf(error));
+    if (!hasTriedRecovery) {
+      await recoverDespiteFault(context).catch((further: unknown) => {
+        if (!isApiError(further)) throw further;
+      });
+      recordLostShards(context);
+    }
     await reportStatus(context);
     throw error;
   }
 }
 
-/** A mistake in the spec must not turn a restart of all pods into an outage. */
-async function recoverDespiteSpec(context: Context): Promise<void> {
+/** A mistake in the spec, or an object that can't be written, must not turn a restart of all pods into an outage. */
+async function recoverDespiteFault(context: Context): Promise<void> {
   const { cluster, observed, findings } = context;
   if (cluster.spec.paused || observed.statefulSet === undefined) return;
   // Nodes only answer an operator that has their key. Their figures can also make the spec valid.
@@ -209,7 +218,7 @@ async function recoverDespiteSpec(context: Context): Promise<void> {
   if (cluster.spec.hibernate) return;
   await checkLeases(context);
   if (findings.outdatedShards.size > 0) return;
-  // The mistake must not give up the writes of a missing volume.
+  // The fault must not give up the writes of a missing volume.
   const holding: Context = { ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } };
   if (observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) await recoverShards(holding);
   await reinstateReplicas(holding);

@@ -61,6 +61,25 @@ describe('shards with stored copies', () => {
     });
   }
 
+  for (const code of [403, 500]) {
+    it(`continue although the API server refuses changes of claims with ${code}`, async () => {
+      await start(3);
+      world.api.setFault(({ verb, resource }) =>
+        resource.kind === 'PersistentVolumeClaim' && verb === 'update' ? { code } : undefined,
+      );
+      world.editSpec({ persistence: { ...persistence, whenDeleted: 'Delete' } });
+      for (const node of nodes) world.kubernetes.restartContainer(node);
+      for (let failures = 0; failures < limits.failuresUnreported + 5; failures++) {
+        world.kubernetes.act();
+        await world.reconcile({ failures }).catch(() => undefined);
+      }
+      expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+      expect(world.reasonOf('Degraded')).to.equal('ApiErrors');
+      expect(world.reasonOf('Ready')).to.equal('Blocked');
+      expect(world.reasonOf('Progressing')).to.equal('Blocked');
+    });
+  }
+
   it('need a person for a missing volume while the spec is invalid, also under Reset', async () => {
     await start(2, 'Reset');
     world.editSpec({ resources: { limits: { memory: '1Mi' } } });
@@ -127,6 +146,29 @@ describe('shards with stored copies', () => {
     expect(world.cluster.metadata.annotations).to.deep.equal({});
     expect(messageOf('ShardsRecovered')).to.contain('demo-');
   });
+
+  for (const totalLoss of ['Hold', 'Reset'] as const) {
+    it(`name the missing volume of their last member, and a way out, under ${totalLoss}`, async () => {
+      await start(3, totalLoss);
+      for (const node of nodes) {
+        world.kubernetes.breakPod(node);
+        world.kubernetes.deletePod(node);
+        await world.settle();
+      }
+      expect(world.condition('Progressing')?.message).not.to.include('annotate');
+      await failPower(['demo-0', 'demo-1']);
+      const { reason, message = '' } = world.condition('Progressing') ?? {};
+      expect(reason).to.equal('AwaitingVolumes');
+      expect(message).to.match(/^Shards 0-5 wait up to 10 minutes for the volumes of demo-2,/);
+      expect(message.includes('restart with empty data')).to.equal(totalLoss === 'Reset');
+      expect(message).to.include(`${annotations.acceptDataLoss}=0-5`);
+      world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+      world.offsetMs += limits.copiesMs;
+      await world.settle();
+      expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+      expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
+    });
+  }
 
   it('wait for all volumes again at the next power failure, under Reset', async () => {
     await start(3, 'Reset');

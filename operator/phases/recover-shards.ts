@@ -46,6 +46,9 @@ export async function recoverShards(context: Context): Promise<void> {
     // No node has a copy, so `restartLostShards` decides.
     if (recovery.kind === 'lost') return;
     findings.recoveringShards.add(loss.shard);
+    if (recovery.kind === 'wait' && recovery.volumes !== undefined) {
+      findings.awaitedVolumes.set(loss.shard, recovery.volumes);
+    }
     if (recovery.kind === 'hold') {
       findings.heldShards.add(loss.shard);
       const { copy, missing } = recovery;

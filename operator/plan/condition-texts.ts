@@ -2,10 +2,12 @@
 import { problemText } from '@r-db/planner/find-problem.ts';
 import { leaseSelector } from '@r-db/proto/leases.ts';
 import { linesText, namesText, rangesText } from '../condition-format.ts';
+import { limits } from '../limits.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
+import type { AwaitedVolumes } from './plan-recovery.ts';
 import { isReady, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
 import { neededNodes } from './remaining-nodes.ts';
 import type { ShardSummary } from './shard-summary.ts';
@@ -90,6 +92,31 @@ export function heldText(context: Context): string {
     texts.push(
       `Shards ${shards} have ${missingVolumes.size > 0 ? 'no other copy' : 'lost every copy'}. ` +
         `To restart them with empty data: ${acceptCommand(context, shards)}`,
+    );
+  }
+  return linesText(texts);
+}
+
+export function awaitedVolumesText(context: Context): string {
+  const awaited = [...context.findings.awaitedVolumes];
+  const listShards = (test: (volumes: AwaitedVolumes) => boolean): string =>
+    rangesText(awaited.filter(([, volumes]) => test(volumes)).map(([shard]) => shard));
+  const nodes = [...new Set(awaited.flatMap(([, volumes]) => volumes.nodes))].sort();
+  const texts = [
+    `Shards ${listShards(() => true)} wait up to ${limits.volumesMs / 60_000} minutes for the volumes of ` +
+      `${namesText(nodes)}, which can have the latest data. If these nodes don't start, bring them back`,
+  ];
+  const emptied = listShards(({ restartsEmpty }) => restartsEmpty);
+  if (emptied !== '') {
+    texts.push(
+      `After that, shards ${emptied} restart with empty data. They continue to wait with ` +
+        'spec.failover.totalLoss: Hold, unless you have accepted their loss',
+    );
+  }
+  const copied = listShards(({ hasCopy }) => hasCopy);
+  if (copied !== '') {
+    texts.push(
+      `Only if these volumes are lost, continue with other copies, which can lack later writes: ${acceptCommand(context, copied)}`,
     );
   }
   return linesText(texts);

@@ -8,6 +8,7 @@ import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import {
   acceptanceText,
+  awaitedVolumesText,
   copyChangesText,
   faultText,
   foreignVolumesText,
@@ -98,6 +99,9 @@ function judgeReady(context: Context, summary: ShardSummary): NewCondition {
     findings.replacement.kind !== 'done' && findings.replacement.outdated.length > 0;
   if (!findings.isComplete || isReplacing) {
     if (cluster.spec.paused) return newCondition('Ready', 'Paused');
+    if (findings.apiErrors.length > 0) {
+      return newCondition('Ready', 'Blocked', namesText(findings.apiErrors));
+    }
     return isReplacing
       ? newCondition('Ready', 'ReplacingNodes', replacementText(context))
       : newCondition('Ready', 'Creating');
@@ -145,6 +149,7 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
       findings.rejected,
       findings.lostSecrets,
       findings.foreignVolumes,
+      findings.apiErrors,
     ].some((names) => names.length > 0)
   ) {
     return newCondition('Progressing', 'Blocked');
@@ -158,6 +163,9 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
   }
   if (findings.heldShards.size > 0) {
     return newCondition('Progressing', 'AwaitingDataLossAcceptance', heldText(context));
+  }
+  if (findings.awaitedVolumes.size > 0) {
+    return newCondition('Progressing', 'AwaitingVolumes', awaitedVolumesText(context));
   }
   if (findings.replacement.kind === 'ask') {
     return newCondition('Progressing', 'AwaitingDataLossAcceptance', acceptanceText(context));

@@ -28,6 +28,14 @@ export interface RecoveryInput {
   readonly waitedMs: number;
 }
 
+export interface AwaitedVolumes {
+  readonly nodes: readonly string[];
+  /** Another node has a copy, which continues if a person accepts the loss. */
+  readonly hasCopy: boolean;
+  /** After the wait, the shard begins empty without a person. */
+  readonly restartsEmpty: boolean;
+}
+
 export type Recovery =
   /** `missing`: nodes whose copies could have later writes. */
   | {
@@ -35,7 +43,7 @@ export type Recovery =
       readonly copy: StoredCopyName;
       readonly missing: readonly string[];
     }
-  | { readonly kind: 'wait'; readonly forMs: number }
+  | { readonly kind: 'wait'; readonly forMs: number; readonly volumes?: AwaitedVolumes }
   /** A person must decide. `copy`: the one that continues if the person accepts the loss. */
   | {
       readonly kind: 'hold';
@@ -52,12 +60,18 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const isOutdated = newest !== undefined && newest.epoch > content.epoch;
   const best = isOutdated ? undefined : chooseCopy(content, names);
   const missing = unreadVolumes(input);
-  if (missing.length > 0) {
-    const isKnown = best !== undefined || isAccepted;
-    const forMs = (isKnown ? limits.copiesMs : limits.volumesMs) - waitedMs;
-    if (forMs > 0) return { kind: 'wait', forMs };
-  }
   const copy = best ?? newest;
+  const isKnown = best !== undefined || isAccepted;
+  const forMs = (isKnown ? limits.copiesMs : limits.volumesMs) - waitedMs;
+  if (missing.length > 0 && forMs > 0) {
+    const later = planRecovery({ ...input, waitedMs: Number.POSITIVE_INFINITY });
+    const restartsEmpty = later.kind === 'lost';
+    return {
+      kind: 'wait',
+      forMs,
+      volumes: { nodes: missing, hasCopy: copy !== undefined, restartsEmpty },
+    };
+  }
   if (copy === undefined) {
     return missing.length === 0 || isAccepted || totalLoss === 'Reset'
       ? { kind: 'lost' }
