@@ -66,6 +66,8 @@ function readAsNode(frame: Buffer): void {
     request: () => {},
     answer: () => {},
     publication: () => {},
+    piece: () => {},
+    receipt: () => {},
   });
 }
 

@@ -31,7 +31,7 @@ import type {
 } from './peers/forwarded-messages.ts';
 import { BrokenFrame } from './peers/frame-reader.ts';
 import type { PeerConnection } from './peers/peer-connection.ts';
-import type { FrameHandlers } from './peers/peer-frames.ts';
+import type { MessageHandlers } from './peers/peer-frames.ts';
 import type { PeerAddress } from './peers/peer-transport.ts';
 import { Peers, type PeersOptions } from './peers/peers.ts';
 import type { MessageContext, ReadMessage } from './peers/shard-messages.ts';
@@ -192,7 +192,8 @@ export class PeerNetwork implements Disposable {
    * nodes ignore it. Returns how many connected nodes lose it, because they don't take their bytes.
    */
   broadcast(publication: Publication): number {
-    const isFull = this.#peers.bytes > this.#options.peerBytesMax * limits.publicationShareMax;
+    const isFull =
+      this.#peers.unsentBytes > this.#options.peerBytesMax * limits.publicationShareMax;
     let lost = 0;
     for (const connection of this.#heartbeats.keys()) {
       if (connection.closed) continue;
@@ -208,7 +209,7 @@ export class PeerNetwork implements Disposable {
 
   /** Publishers must wait, because other nodes take their bytes too slowly. */
   get isSlow(): boolean {
-    return this.#peers.bytes > this.#options.peerBytesMax * limits.slowPublicationShare;
+    return this.#peers.unsentBytes > this.#options.peerBytesMax * limits.slowPublicationShare;
   }
 
   /**
@@ -302,7 +303,7 @@ export class PeerNetwork implements Disposable {
     this.#sendInputToAll({ kind: 'peer', incarnation: peer, state });
   }
 
-  #handlersOf(connection: PeerConnection): Omit<FrameHandlers, 'refusal'> {
+  #handlersOf(connection: PeerConnection): MessageHandlers {
     return {
       heartbeat: (beat, clockMs) => {
         checkHeartbeat(beat, this.#recipient);

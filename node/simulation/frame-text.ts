@@ -27,6 +27,8 @@ export function frameText({ self }: Process, bytes: Uint8Array): string {
       request: (number, { shard }) => texts.push(`request ${number} for ${shard}`),
       answer: (number, { outcome }) => texts.push(`request ${number}: ${outcome}`),
       publication: ({ channel }) => texts.push(`message for ${channel}`),
+      piece: ({ length }) => texts.push(`piece of ${length} bytes`),
+      receipt: (confirmed) => texts.push(`receipt for ${confirmed} bytes`),
     }),
   );
   reader.readChunk(bytes);

@@ -8,6 +8,7 @@
  */
 
 import type { AuthenticatedPeer } from '../replication/peers/introduction.ts';
+import { limits } from '../replication/peers/limits.ts';
 import { helloOf } from '../replication/peers/peer-hello.ts';
 import type {
   Dialing,
@@ -220,10 +221,10 @@ export class Connections {
     // The listener accepts the dialer one message later, like at the end of an introduction.
     const accept = (): void => {
       const { transport } = listener;
-      if (!far.destroyed) far.listener = transport.onPeer?.(peerOf(dialer, far));
+      if (!far.destroyed) far.listener = transport.onPeer?.(peerOf(dialer, far, this.#options));
     };
     this.#send(near, far, { bytes: 0, deliver: accept });
-    near.listener = onPeer(peerOf(listener, near));
+    near.listener = onPeer(peerOf(listener, near, this.#options));
   }
 
   #close(end: End): void {
@@ -277,10 +278,16 @@ export class Connections {
   }
 }
 
-function peerOf({ self, cluster }: Process, socket: ByteSocket): AuthenticatedPeer {
+function peerOf(
+  { self, cluster }: Process,
+  socket: ByteSocket,
+  { datagrams }: ConnectionsOptions,
+): AuthenticatedPeer {
   const { clusterId } = identity;
   const { shards } = cluster.options;
   const versions = { version: 'simulated', contentFormat: 1 };
   const own = { ...memberOf(self), clusterId, shards, hashSeedCheck: 0n, ...versions };
-  return { socket, hello: helloOf(own, ''), key, usesTls: false };
+  // Flow control needs a connection that loses no byte.
+  const protocol = datagrams ? limits.flowControlSinceProtocol - 1 : limits.protocol;
+  return { socket, hello: { ...helloOf(own, ''), protocol }, key, usesTls: false };
 }

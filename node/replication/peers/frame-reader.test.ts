@@ -49,7 +49,6 @@ describe('frames', () => {
       BrokenFrame,
       'a frame of 6 bytes',
     );
-    reader.allow(6);
-    reader.readChunk(Buffer.from([0, 0, 0, 6]));
+    reader.readChunk(Buffer.from([0, 0, 0, 5]));
   });
 });

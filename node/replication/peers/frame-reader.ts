@@ -10,7 +10,8 @@ export class BrokenFrame extends Error {
   override readonly name = 'BrokenFrame';
 }
 
-const headerBytes = 4;
+/** Size of the length before each frame. */
+export const headerBytes = 4;
 const nothing = Buffer.alloc(0);
 
 /**
@@ -20,7 +21,7 @@ const nothing = Buffer.alloc(0);
 type OnFrame = (frame: Buffer, isOwn: boolean) => void;
 
 export class FrameReader {
-  #bytesMax: number;
+  readonly #bytesMax: number;
   readonly #onFrame: OnFrame;
   /**
    * Buffer for an incomplete frame, including its header. It has the exact length of the frame,
@@ -61,9 +62,9 @@ export class FrameReader {
     this.#wanted = undefined;
   }
 
-  /** Accepts longer frames, because the peer is now authenticated. */
-  allow(bytesMax: number): void {
-    this.#bytesMax = bytesMax;
+  /** Frees the buffer, unless it contains an incomplete frame. */
+  releaseBuffer(): void {
+    if (this.#held === 0) this.#room = nothing;
   }
 
   /** Processes bytes of the stream. The caller can overwrite them afterwards. */

@@ -5,10 +5,31 @@ const mebibyte = 1024 * kibibyte;
 
 export const limits = {
   /** Version of the protocol between nodes, and the lowest version that this node supports. */
-  protocol: 2,
+  protocol: 3,
   protocolMin: 1,
   /** Nodes with a lower version don't know that shards can split. */
   splitsSinceProtocol: 2,
+  /** Nodes with a lower version know neither pieces nor receipts. */
+  flowControlSinceProtocol: 3,
+  /**
+   * The window has the bytes that a peer reads in this share of a promise. More: heartbeats wait
+   * longer. Less: it stays at its minimum if a round trip takes longer.
+   */
+  windowPromises: 0.1,
+  /** Bounds of the window. A higher minimum needs a faster link, and a higher maximum a steadier one. */
+  windowBytesMin: 128 * kibibyte,
+  windowBytesMax: 2 * mebibyte,
+  /** Longest piece of the backlog. Shorter: more system calls. */
+  pieceBytesMax: 256 * kibibyte,
+  /** A node sends a receipt after so many bytes. It is part of the protocol. */
+  receiptBytes: 64 * kibibyte,
+  /** First sizes of the buffers for the short messages of a turn. Few connections need the second one. */
+  directWriterBytes: 64 * kibibyte,
+  delayedWriterBytes: 4 * kibibyte,
+  /** Such a buffer is replaced if it has grown by more than this factor. */
+  writerGrowthKept: 16,
+  /** First size of the buffer for everything in a single frame except its long bytes. */
+  frameHeadBytes: 64,
   /**
    * Longest frame: an entry with the longest value (64 MiB) and the rest of its batch. Longer
    * frames break the protocol.
@@ -93,5 +114,6 @@ function relation(holds: boolean, what: string): void {
 }
 relation(limits.frameBytesGoal < limits.frameBytesMax, 'a frame of the size aimed at is too long');
 relation(limits.unsentBytesMax > limits.frameBytesMax, 'the longest frame can never be sent');
+relation(limits.receiptBytes < limits.windowBytesMin, 'a full window causes no receipt');
 relation(limits.dialFirstMs <= limits.dialMostMs, 'the first wait exceeds the longest');
 relation(limits.protocolMin <= limits.protocol, 'the lowest version is above the present one');

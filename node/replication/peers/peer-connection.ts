@@ -1,7 +1,8 @@
 /**
  * The connection to an authenticated peer (`introduction.ts`). It combines the messages of an
- * event-loop turn into few frames, and passes received messages on. Messages arrive in order. If
- * the connection breaks, the rest is lost, and the sender repeats it on the next connection.
+ * event-loop turn into few frames, and passes received messages on. Messages arrive in order, but
+ * heartbeats, their answers and acknowledgements can overtake others (`peer-output.ts`). If the
+ * connection breaks, the rest is lost, and the sender repeats it on the next connection.
  */
 
 import { type PeerRefusal, PeerRefusalReason } from '@r-db/proto/generated/rdb/v1/peer.ts';
@@ -10,6 +11,7 @@ import type { SocketListener } from '../../sockets/byte-socket.ts';
 import { type Incarnation, incarnation } from '../core/identity.ts';
 import type { Heartbeat, HeartbeatAnswer, ShardMessage } from '../core/replica-messages.ts';
 import { memberOf } from '../shard-lease.ts';
+import { DataInTransit } from './data-in-transit.ts';
 import {
   type ForwardedAnswer,
   type ForwardedRequest,
@@ -17,26 +19,23 @@ import {
   writePublication,
   writeRequest,
 } from './forwarded-messages.ts';
-import { BrokenFrame, FrameReader } from './frame-reader.ts';
+import { BrokenFrame, FrameReader, headerBytes } from './frame-reader.ts';
+import { encodeFrame } from './frame-writer.ts';
 import type { AuthenticatedPeer } from './introduction.ts';
 import { limits } from './limits.ts';
 import {
   type FrameHandlers,
   findSingleAnswer,
   frameField,
+  type MessageHandlers,
   readFrame,
   wholeFrame,
   writeHeartbeat,
   writeHeartbeatAnswer,
 } from './peer-frames.ts';
+import { PeerOutput } from './peer-output.ts';
 import { type MessageContext, writeShardMessage } from './shard-messages.ts';
-import { WireWriter } from './wire-writer.ts';
-
-/** Size of the length before each frame. */
-export const headerBytes = 4;
-const outBytes = 64 * 1024;
-/** Room for everything in a frame except its long bytes. */
-const longHeadBytes = 256;
+import type { WireWriter } from './wire-writer.ts';
 
 export interface PeerConnectionOptions {
   readonly peer: AuthenticatedPeer;
@@ -44,7 +43,8 @@ export interface PeerConnectionOptions {
   readonly isDialer: boolean;
   readonly context: MessageContext;
   readonly nowMs: () => number;
-  readonly handlersOf: (connection: PeerConnection) => Omit<FrameHandlers, 'refusal'>;
+  readonly promiseMs: () => number;
+  readonly handlersOf: (connection: PeerConnection) => MessageHandlers;
   /** Called once, for any reason. */
   readonly onClosed: (connection: PeerConnection) => void;
   /** One side has rejected the other. */
@@ -60,6 +60,7 @@ export class PeerConnection {
   readonly contentFormat: number;
   /** Gets the bytes of the socket. */
   readonly listener: SocketListener;
+  readonly inTransit: DataInTransit;
   /** One side has broken the protocol, according to the other side. */
   isBroken = false;
   /** Set by `PeerNetwork`, in milliseconds since the Unix epoch. */
@@ -67,12 +68,16 @@ export class PeerConnection {
   /** Set by `Peers` while data waits for `flush`. */
   isUnflushed = false;
   readonly #options: PeerConnectionOptions;
+  readonly #hasFlowControl: boolean;
+  readonly #output: PeerOutput;
   readonly #reader: FrameReader;
+  /** Reads the frames that arrive in pieces. */
+  readonly #pieces: FrameReader;
   readonly #handlers: FrameHandlers;
   readonly #socketClosed = Promise.withResolvers<void>();
-  #out = new WireWriter(outBytes);
-  /** Start of the current frame in the buffer. */
-  #frameStart = 0;
+  #receivedBytes = 0;
+  /** The number in the last receipt of this node. */
+  #confirmedBytes = 0;
   #lastReceivedMs: number;
   #closed = false;
 
@@ -84,6 +89,10 @@ export class PeerConnection {
     this.isDialer = isDialer;
     this.#options = options;
     this.#lastReceivedMs = nowMs();
+    const { socket, hello } = peer;
+    this.#hasFlowControl = hello.protocol >= limits.flowControlSinceProtocol;
+    this.#output = new PeerOutput({ ...options, socket, hasFlowControl: this.#hasFlowControl });
+    this.inTransit = new DataInTransit(this.#output);
     this.#handlers = {
       ...options.handlersOf(this),
       refusal: (refusal) => {
@@ -91,10 +100,11 @@ export class PeerConnection {
         this.isBroken = true;
         this.close();
       },
+      piece: (bytes) => this.#readFrames(this.#pieces, bytes),
+      receipt: (bytes) => this.#output.recordReceipt(bytes),
     };
-    this.#reader = new FrameReader(limits.frameBytesMax, (frame, isOwn) =>
-      this.#frame(frame, isOwn),
-    );
+    this.#reader = this.#makeReader(this.#handlers);
+    this.#pieces = this.#makeReader({ ...this.#handlers, piece: rejectNestedPiece });
     this.listener = {
       received: (bytes) => this.#received(bytes),
       sent: () => {},
@@ -111,6 +121,12 @@ export class PeerConnection {
     this.#lastReceivedMs = Math.min(this.#options.nowMs(), this.#lastReceivedMs + forMs);
   }
 
+  /** Frees the buffers of frames that have arrived. Otherwise each peer would keep those of its longest ones. */
+  releaseBuffers(): void {
+    this.#reader.releaseBuffer();
+    this.#pieces.releaseBuffer();
+  }
+
   /** Monotonic milliseconds when the last byte arrived. */
   get lastReceivedMs(): number {
     return this.#lastReceivedMs;
@@ -124,24 +140,24 @@ export class PeerConnection {
     return this.#closed;
   }
 
-  /** Bytes of unsent data, of the incomplete received frame, and of TLS. */
+  /** Bytes of unsent data, of incomplete received frames, and of TLS. */
   get bytes(): number {
-    const { socket, usesTls } = this.#options.peer;
-    const tlsBytes = usesTls ? limits.tlsBytes : 0;
-    return this.#out.end + socket.unsentBytes + this.#reader.heldBytes + tlsBytes;
+    const tlsBytes = this.#options.peer.usesTls ? limits.tlsBytes : 0;
+    return this.#output.heldBytes + this.#reader.heldBytes + this.#pieces.heldBytes + tlsBytes;
   }
 
   send(shard: number, message: ShardMessage): void {
-    const start = this.#begin().open(frameField.shards);
-    writeShardMessage(this.#out, shard, message, this.#options.context);
-    this.#out.close(start);
-    this.#finishLongFrame();
+    // A leader would repeat its entries while their acknowledgement waits.
+    const isUrgent = message.body.kind === 'acknowledgement';
+    const to = isUrgent ? this.#output.beginUrgentMessage() : this.#output.beginMessage();
+    const start = to.open(frameField.shards);
+    writeShardMessage(to, shard, message, this.#options.context);
+    to.close(start);
   }
 
   /** Sends a message that was encoded for several peers. Its frame has no header yet. */
   sendEncoded(frame: WireWriter): void {
-    this.#begin().copied(frame, headerBytes);
-    this.#finishLongFrame();
+    this.#output.beginMessage().copied(frame, headerBytes);
   }
 
   /**
@@ -149,13 +165,19 @@ export class PeerConnection {
    * same parts, so they must not change any more.
    */
   sendFrame(parts: readonly Uint8Array[]): void {
-    this.flush();
-    for (const part of parts) this.#write(part);
+    if (this.#closed) return;
+    this.#output.sendFrame(parts);
+    this.#boundOutput();
   }
 
   /** Bytes that the kernel has not accepted yet. */
   get unsentBytes(): number {
-    return this.#options.peer.socket.unsentBytes;
+    return this.#output.unsentBytes;
+  }
+
+  /** The same, including the messages that wait for `flush`. */
+  get heldOutputBytes(): number {
+    return this.#output.heldBytes;
   }
 
   /** Forwards commands of a client. `number` identifies the request on this connection. */
@@ -173,50 +195,34 @@ export class PeerConnection {
 
   /** Sends a message for the subscribers of the other node. */
   publish(publication: Publication): void {
-    this.#sendForwarded(frameField.publications, publication.message.length, (to) =>
-      writePublication(to, publication),
-    );
+    const bytes = publication.channel.length + publication.message.length;
+    this.#sendForwarded(frameField.publications, bytes, (to) => writePublication(to, publication));
   }
 
   /** Long commands, replies and messages get their own frame, so that they are not copied. */
   #sendForwarded(field: number, bytes: number, write: (to: WireWriter) => void): void {
-    const isLong = bytes >= limits.insertedBytesMin;
-    const to = isLong ? new WireWriter(longHeadBytes) : this.#begin();
-    if (isLong) to.end = headerBytes;
-    const start = to.open(field);
-    write(to);
-    to.close(start);
-    if (isLong) {
-      to.buffer.writeUInt32BE(to.length - headerBytes);
-      this.sendFrame(to.parts);
-    } else this.#finishLongFrame();
+    if (bytes < limits.insertedBytesMin) writeNested(this.#output.beginMessage(), field, write);
+    else this.sendFrame(encodeFrame((to) => writeNested(to, field, write)));
   }
 
   sendHeartbeat(beat: Heartbeat, clockMs: number): void {
-    writeHeartbeat(this.#begin(), beat, clockMs);
+    writeHeartbeat(this.#output.beginUrgentMessage(), beat, clockMs);
   }
 
   sendHeartbeatAnswer(answer: HeartbeatAnswer): void {
-    writeHeartbeatAnswer(this.#begin(), answer);
+    writeHeartbeatAnswer(this.#output.beginUrgentMessage(), answer);
   }
 
   /** Asks the peer to remove this node from all in-sync sets. `returns`: only while its disk fails. */
   sendLeave(self: Incarnation, returns: boolean): void {
-    this.flush();
-    this.#sendWhole({ leave: { incarnation: memberOf(self).incarnation, returns } });
+    this.sendFrame([wholeFrame({ leave: { incarnation: memberOf(self).incarnation, returns } })]);
   }
 
-  /** Passes all queued data to the kernel. A closed connection drops it. */
+  /** Sends the messages of this turn. A closed connection drops them. */
   flush(): void {
-    this.#finishFrame();
-    if (this.#out.end === 0) return;
-    const isWithKernel = this.#write(this.#out.buffer.subarray(0, this.#out.end));
-    this.#out.end = 0;
-    this.#frameStart = 0;
-    // The kernel still reads from the old buffer.
-    if (!isWithKernel || this.#out.buffer.length > outBytes * 16) {
-      this.#out = new WireWriter(outBytes);
-    }
+    if (this.#closed) this.#output.dropMessages();
+    else this.#output.flush();
+    this.#boundOutput();
   }
 
   /** The peer has broken a rule. Sends the reason and closes the connection. */
@@ -226,14 +232,14 @@ export class PeerConnection {
     const message = `${this.peer} broke the protocol: ${what}`;
     const refusal: PeerRefusal = { reason: PeerRefusalReason.BROKEN, message };
     this.#options.onRefused(refusal, false);
-    this.#sendWhole({ refusal });
+    this.#output.sendUrgentFrame([wholeFrame({ refusal })]);
     this.#options.peer.socket.end();
     this.#onClose();
   }
 
   /** Closes the connection behind its last message. Resolves when the peer has read that, or after `close`. */
   closeAfterSending(): Promise<void> {
-    this.flush();
+    this.#output.flushAll();
     this.#options.peer.socket.end();
     this.#onClose();
     return this.#socketClosed.promise;
@@ -244,72 +250,67 @@ export class PeerConnection {
     this.#onClose();
   }
 
-  #begin(): WireWriter {
-    if (this.#out.end === this.#frameStart) {
-      this.#out.reserve(headerBytes);
-      this.#out.end += headerBytes;
-    }
-    return this.#out;
-  }
-
-  #finishLongFrame(): void {
-    if (this.#out.end - this.#frameStart > limits.frameBytesGoal) this.#finishFrame();
-  }
-
-  #finishFrame(): void {
-    const { end, buffer } = this.#out;
-    if (end === this.#frameStart) return;
-    buffer.writeUInt32BE(end - this.#frameStart - headerBytes, this.#frameStart);
-    this.#frameStart = end;
-  }
-
-  #sendWhole(frame: Parameters<typeof wholeFrame>[0]): void {
-    const bytes = wholeFrame(frame);
-    const framed = Buffer.allocUnsafe(headerBytes + bytes.length);
-    framed.writeUInt32BE(bytes.length);
-    framed.set(bytes, headerBytes);
-    this.#write(framed);
-  }
-
-  /** Returns false if the kernel has not accepted all bytes. */
-  #write(bytes: Uint8Array): boolean {
-    const { socket } = this.#options.peer;
-    if (this.#closed || socket.write(bytes)) return true;
-    if (socket.unsentBytes > limits.unsentBytesMax) this.close();
-    return false;
+  #boundOutput(): void {
+    if (this.#output.unsentBytes > limits.unsentBytesMax) this.close();
   }
 
   #received(bytes: Uint8Array): void {
     if (this.#closed) return;
     this.#lastReceivedMs = this.#options.nowMs();
+    this.#confirmBytes(bytes.length);
     try {
-      this.#reader.readChunk(bytes);
-      this.#skipUnwantedAnswer();
+      this.#readFrames(this.#reader, bytes);
     } catch (error) {
       if (!(error instanceof BrokenFrame) && !(error instanceof RangeError)) throw error;
       this.refuseBroken(error.message);
     }
   }
 
+  #confirmBytes(bytes: number): void {
+    this.#receivedBytes += bytes;
+    const isDue = this.#receivedBytes - this.#confirmedBytes >= limits.receiptBytes;
+    if (!isDue || !this.#hasFlowControl) return;
+    this.#confirmedBytes = this.#receivedBytes;
+    const receipt = encodeFrame((to) => to.number(frameField.receipt, this.#confirmedBytes));
+    this.#output.sendUrgentFrame(receipt);
+  }
+
+  #readFrames(reader: FrameReader, bytes: Uint8Array): void {
+    reader.readChunk(bytes);
+    this.#skipUnwantedAnswer(reader);
+  }
+
   /** All peers can send a long answer at the same time, and these may not fit into memory together. */
-  #skipUnwantedAnswer(): void {
-    const arriving = this.#reader.longFrame;
+  #skipUnwantedAnswer(reader: FrameReader): void {
+    const arriving = reader.longFrame;
     if (arriving === undefined || this.#closed) return;
     const { frame, missingBytes } = arriving;
     const number = findSingleAnswer(frame);
     if (number === undefined) return;
     const isKept = this.#handlers.keepsAnswer?.({ number, bytes: frame.length, missingBytes });
-    if (isKept === false) this.#reader.skipFrame();
+    if (isKept === false) reader.skipFrame();
   }
 
-  #frame(frame: Buffer, isOwn: boolean): void {
-    if (this.#closed) return;
-    readFrame(frame, this.peer, this.#options.context, this.#handlers, isOwn);
+  #makeReader(handlers: FrameHandlers): FrameReader {
+    return new FrameReader(limits.frameBytesMax, (frame, isOwn) => {
+      if (!this.#closed) readFrame(frame, this.peer, this.#options.context, handlers, isOwn);
+    });
   }
 
   #onClose(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#output.dropMessages();
     this.#options.onClosed(this);
   }
+}
+
+function writeNested(to: WireWriter, field: number, write: (to: WireWriter) => void): void {
+  const start = to.open(field);
+  write(to);
+  to.close(start);
+}
+
+function rejectNestedPiece(): never {
+  throw new BrokenFrame('a piece contains another piece');
 }

@@ -34,6 +34,8 @@ function read(write: (to: WireWriter) => void): (Heartbeat | HeartbeatAnswer)[] 
     request: () => {},
     answer: () => {},
     publication: () => {},
+    piece: () => {},
+    receipt: () => {},
   };
   readFrame(writer.buffer.subarray(0, writer.end), context.self, context, handlers);
   return seen;

@@ -22,7 +22,7 @@ import {
   readPublication,
   readRequest,
 } from './forwarded-messages.ts';
-import { BrokenFrame } from './frame-reader.ts';
+import { BrokenFrame, headerBytes } from './frame-reader.ts';
 import { type MessageContext, type ReadMessage, readShardMessage } from './shard-messages.ts';
 import { WireReader } from './wire-reader.ts';
 import type { WireWriter } from './wire-writer.ts';
@@ -37,6 +37,8 @@ export const frameField = {
   requests: 7,
   answers: 8,
   publications: 9,
+  piece: 10,
+  receipt: 11,
 } as const;
 
 /** Called for the contents of a frame, in the order of its fields. */
@@ -57,7 +59,14 @@ export interface FrameHandlers {
   /** Called again and again while a long answer arrives. False: it is skipped, and `answer` is not called. */
   keepsAnswer?(answer: ArrivingAnswer): boolean;
   publication(publication: Publication): void;
+  /** The next bytes of the sender's backlog. They are valid only during the call. */
+  piece(bytes: Buffer): void;
+  /** The sender has read so many bytes of this connection. */
+  receipt(bytes: number): void;
 }
+
+/** The handlers that a connection doesn't have itself. */
+export type MessageHandlers = Omit<FrameHandlers, 'refusal' | 'piece' | 'receipt'>;
 
 /** Reads a frame of an authenticated peer. Throws BrokenFrame. */
 export function readFrame(
@@ -106,6 +115,12 @@ export function readFrame(
         handlers.publication(publication);
         break;
       }
+      case frameField.piece:
+        handlers.piece(from.view());
+        break;
+      case frameField.receipt:
+        handlers.receipt(from.number());
+        break;
       case frameField.leave:
       case frameField.refusal: {
         const { leave, refusal } = decoded(PeerFrame, frame);
@@ -171,9 +186,13 @@ export function writeHeartbeatAnswer(to: WireWriter, answer: HeartbeatAnswer): v
   );
 }
 
-/** Encodes a frame with one rare field. */
+/** Encodes a frame with one rare field, including its length. */
 export function wholeFrame(frame: Partial<Pick<PeerFrame, 'leave' | 'refusal'>>): Uint8Array {
-  return PeerFrame.encode(PeerFrame.fromPartial(frame)).finish();
+  const content = PeerFrame.encode(PeerFrame.fromPartial(frame)).finish();
+  const framed = Buffer.allocUnsafe(headerBytes + content.length);
+  framed.writeUInt32BE(content.length);
+  framed.set(content, headerBytes);
+  return framed;
 }
 
 function beatOf(wire: WireHeartbeat): Heartbeat {

@@ -11,10 +11,11 @@ import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { PeerRefusal } from '@r-db/proto/generated/rdb/v1/peer.ts';
 import { type Incarnation, nodeOf } from '../core/identity.ts';
 import type { MessageBody, ShardMessage } from '../core/replica-messages.ts';
+import { headerBytes } from './frame-reader.ts';
 import type { AuthenticatedPeer } from './introduction.ts';
 import { limits } from './limits.ts';
 import { Mistrust } from './mistrust.ts';
-import { headerBytes, PeerConnection, type PeerConnectionOptions } from './peer-connection.ts';
+import { PeerConnection, type PeerConnectionOptions } from './peer-connection.ts';
 import { frameField } from './peer-frames.ts';
 import type { Dialing, PeerAddress, PeerTransport } from './peer-transport.ts';
 import { type MessageContext, writeShardMessage } from './shard-messages.ts';
@@ -82,7 +83,7 @@ export class Peers implements Disposable {
     this.#options = options;
     this.#startedMs = options.scheduler.nowMs();
     options.transport.accept((peer) => this.#connected(peer, false).listener);
-    this.#closeSilent();
+    this.#checkConnections();
   }
 
   /** Sets the nodes to connect to, with their known addresses. */
@@ -127,10 +128,12 @@ export class Peers implements Disposable {
     const { body } = message;
     if (body.kind === 'entries' || body.kind === 'snapshot-cut') {
       if (connection.unsentBytes > this.#options.unsentBytesMax) return;
+      if (connection.inTransit.hasCopy(shard, message.epoch, body)) return;
       // Followers at the same position get the same bytes.
       if (this.#encodedBody !== body) this.#encode(shard, message);
       if (this.#longFrame === undefined) connection.sendEncoded(this.#encoded);
       else connection.sendFrame(this.#longFrame);
+      connection.inTransit.recordSent(shard, message.epoch, body);
     } else {
       connection.send(shard, message);
     }
@@ -164,6 +167,13 @@ export class Peers implements Disposable {
   get bytes(): number {
     let bytes = 0;
     for (const { up } of this.#nodes.values()) bytes += up?.bytes ?? 0;
+    return bytes;
+  }
+
+  /** Bytes that wait for all peers. */
+  get unsentBytes(): number {
+    let bytes = 0;
+    for (const { up } of this.#nodes.values()) bytes += up?.heldOutputBytes ?? 0;
     return bytes;
   }
 
@@ -290,12 +300,13 @@ export class Peers implements Disposable {
   }
 
   #connected(peer: AuthenticatedPeer, isDialer: boolean): PeerConnection {
-    const { context, scheduler, handlersOf, onRefused } = this.#options;
+    const { context, scheduler, promiseMs, handlersOf, onRefused } = this.#options;
     const connection = new PeerConnection({
       peer,
       isDialer,
       context,
       nowMs: () => scheduler.nowMs(),
+      promiseMs,
       handlersOf,
       onRefused,
       onClosed: (closed) => this.#onClosed(closed),
@@ -369,9 +380,9 @@ export class Peers implements Disposable {
 
   /**
    * Closes connections to silent peers. The next attempt shows whether the peer or the connection
-   * has failed.
+   * has failed. Also frees unused buffers.
    */
-  #closeSilent(dueMs = this.#options.scheduler.nowMs()): void {
+  #checkConnections(dueMs = this.#options.scheduler.nowMs()): void {
     const { scheduler, promiseMs } = this.#options;
     const nowMs = scheduler.nowMs();
     // If this timer is late, this node could not read, and its peers may have been busy too.
@@ -379,9 +390,10 @@ export class Peers implements Disposable {
     const silentSinceMs = nowMs - promiseMs() * limits.silencePromises;
     for (const { up } of this.#nodes.values()) {
       if (up !== undefined && up.lastReceivedMs < silentSinceMs) up.close();
+      up?.releaseBuffers();
     }
     const waitMs = promiseMs() / 4;
     const nextMs = nowMs + waitMs;
-    this.#cancelTimer = scheduler.after(waitMs, () => this.#closeSilent(nextMs));
+    this.#cancelTimer = scheduler.after(waitMs, () => this.#checkConnections(nextMs));
   }
 }

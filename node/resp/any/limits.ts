@@ -114,7 +114,7 @@ export const forwardingLimits = {
   shortReplyBytes: 1024,
   /**
    * Bytes that another node has not taken yet. From then on only urgent requests pass (peer-backlog.ts). More:
-   * heartbeats wait longer behind them.
+   * other commands wait longer behind them.
    */
   forwardUnsentBytesMax: 8 * mebibyte,
   /** The start of a request that shows whether it is urgent. The longest urgent name must fit. */

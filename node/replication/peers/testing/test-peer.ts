@@ -14,6 +14,8 @@ import { TcpTransport } from '../tcp-transport.ts';
 export const key = Buffer.alloc(32, 'k');
 
 export interface TestPeerOptions extends Partial<PeerIdentity> {
+  /** A connection ends after so long without a byte, and this node sends no heartbeats. */
+  readonly promiseMs?: number;
   readonly keys?: readonly Buffer[];
   /** Undefined: this node doesn't accept TLS. */
   readonly certificates?: Certificates | undefined;
@@ -32,7 +34,7 @@ export class TestPeer implements Disposable {
   constructor(
     node: string,
     incarnation: string,
-    { keys = [key], certificates, ...given }: TestPeerOptions = {},
+    { keys = [key], certificates, promiseMs = 400, ...given }: TestPeerOptions = {},
   ) {
     this.self = { ...identityOf(node, incarnation), ...given };
     const onRefused = (refusal: PeerRefusal): void => {
@@ -53,7 +55,7 @@ export class TestPeer implements Disposable {
         freeBytes: () => 0,
       },
       scheduler,
-      promiseMs: () => 400,
+      promiseMs: () => promiseMs,
       handlersOf: (connection) => ({
         heartbeat: () => {},
         heartbeatAnswer: () => {},
