@@ -117,6 +117,15 @@ export const clientMetrics: readonly MetricDefinition[] = [
     help: 'Limit of rdb_subscription_bytes. Further subscriptions get -OOM, also if one thread uses 128 MiB. RDB_SUBSCRIPTION_MEBIBYTES raises it.',
     read: ({ subscriptionBytesMax }) => one(subscriptionBytesMax),
   },
+  {
+    name: 'rdb_queued_message_bytes',
+    type: 'gauge',
+    labels: [],
+    help: 'Messages and keyspace events that wait for their delivery at this node, without the unread output of clients. With too many, publishers wait, and messages of other nodes are dropped.',
+    // A thread can deliver a new message between the two sums.
+    read: ({ statistics }) =>
+      one(Math.max(0, statistics.sum('queuedBytes') - statistics.sum('deliveredBytes'))),
+  },
   threadCounter('droppedMessages', {
     name: 'rdb_dropped_messages_total',
     help: 'Messages of publish/subscribe that were dropped, because a node or its subscribers took them too slowly, or because some patterns took too long.',

@@ -132,6 +132,22 @@ describe('metrics', () => {
     expect(await readGauge(served, 'rdb_subscription_bytes')).to.equal(0);
   });
 
+  it('show a message until it is delivered', async () => {
+    await using served = await serveResp();
+    await using client = await RawClient.connect(served.port);
+    await client.expect(['SUBSCRIBE', 'news'], '*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n');
+    const { pubsub, time } = served.services;
+    let isBusy = true;
+    time.isOverAfter = () => isBusy;
+    pubsub.receiveFromNode({ channel: 'news', message: Buffer.alloc(5000), isSharded: false });
+    const waiting = await readGauge(served, 'rdb_queued_message_bytes').finally(() => {
+      isBusy = false;
+    });
+    expect(waiting).to.be.within(5000, 6000);
+    expect(await client.line()).to.equal('*3');
+    expect(await readGauge(served, 'rdb_queued_message_bytes')).to.equal(0);
+  });
+
   it('show the spool of a client that does not read, until it leaves', async () => {
     await using served = await serveResp();
     await using client = await RawClient.connect(served.port);
