@@ -80,6 +80,21 @@ describe('shards with stored copies', () => {
     });
   }
 
+  it('wait for their volumes again after the fault that has held them, under Reset', async () => {
+    await start(3, 'Reset');
+    const { resources } = world.cluster.spec;
+    world.editSpec({ resources: { limits: { memory: '1Mi' } } });
+    for (const node of nodes) world.kubernetes.breakPod(node);
+    for (const node of nodes) world.kubernetes.deletePod(node);
+    await world.settle();
+    world.offsetMs += 2 * limits.volumesMs;
+    await world.settle();
+    expect(world.condition('Degraded')?.message).to.include('Reset applies again');
+    world.editSpec({ resources });
+    await failPower(nodes);
+    expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
+  });
+
   it('need a person for a missing volume while the spec is invalid, also under Reset', async () => {
     await start(2, 'Reset');
     world.editSpec({ resources: { limits: { memory: '1Mi' } } });
@@ -159,10 +174,19 @@ describe('shards with stored copies', () => {
       await failPower(['demo-0', 'demo-1']);
       const { reason, message = '' } = world.condition('Progressing') ?? {};
       expect(reason).to.equal('AwaitingVolumes');
-      expect(message).to.match(/^Shards 0-5 wait up to 10 minutes for the volumes of demo-2,/);
-      expect(message.includes('restart with empty data')).to.equal(totalLoss === 'Reset');
+      expect(message).to.match(/^Shards 0-5 wait for the volumes of demo-2,/);
+      expect(message.includes('600 s in all, shards 0-5 restart with empty data')).to.equal(
+        totalLoss === 'Reset',
+      );
       expect(message).to.include(`${annotations.acceptDataLoss}=0-5`);
       world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+      // The acceptance was meant for the other copies, so a missed answer must not empty the shards.
+      await failPower([]);
+      world.offsetMs += 2 * limits.copiesMs;
+      await failPower(['demo-0', 'demo-1']);
+      expect(world.condition('Progressing')?.message).to.include(
+        '60 s in all, shards 0-5 continue',
+      );
       world.offsetMs += limits.copiesMs;
       await world.settle();
       expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);

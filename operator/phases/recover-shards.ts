@@ -84,10 +84,15 @@ function planShard(context: Context, loss: Loss, answers: readonly NodeReplicas[
   }
   // An earlier loss proves nothing about this one, and a node that has answered is there.
   const { inSync, generation } = content;
-  const state = `${generation} ${inSync.map(memberText)} lacks ${unreadVolumes({ content, copies })}`;
+  const lost = `${generation} ${inSync.map(memberText)}`;
   const subject = `${cluster.metadata.uid}/${loss.shard} volumes`;
+  const holders = [...copies].filter(([, names]) => names.length > 0).map(([node]) => node);
+  const formerHolders = tools.history.collectNames(`${subject} ${lost}`, holders);
+  const { totalLoss } = resolved;
+  // The wait also begins again after a fault that has forced `Hold`, and when the last copy vanishes.
+  const state = `${lost} lacks ${unreadVolumes({ content, copies })} ${totalLoss} ${holders.length > 0}`;
   const recovery = planRecovery({
-    ...{ content, copies, totalLoss: resolved.totalLoss },
+    ...{ content, copies, formerHolders, totalLoss },
     isAccepted: acceptance.shards.has(loss.shard),
     waitedMs: nowMs - tools.history.unchangedSinceMs(subject, state, nowMs),
   });

@@ -2,7 +2,6 @@
 import { problemText } from '@r-db/planner/find-problem.ts';
 import { leaseSelector } from '@r-db/proto/leases.ts';
 import { linesText, namesText, rangesText } from '../condition-format.ts';
-import { limits } from '../limits.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
@@ -72,6 +71,12 @@ export function heldText(context: Context): string {
         'Bring these nodes back first',
     );
   }
+  const { totalLoss, problems } = context.resolved;
+  if (totalLoss === 'Reset' && problems.length + context.findings.apiErrors.length > 0) {
+    texts.push(
+      'Only a fault of the spec or the API server holds these shards. After its end, totalLoss: Reset applies again',
+    );
+  }
   if (heldCopies.size > 0) {
     const shards = rangesText([...heldCopies.keys()]);
     const nodes = [...new Set(heldCopies.values())].sort();
@@ -102,15 +107,26 @@ export function awaitedVolumesText(context: Context): string {
   const listShards = (test: (volumes: AwaitedVolumes) => boolean): string =>
     rangesText(awaited.filter(([, volumes]) => test(volumes)).map(([shard]) => shard));
   const nodes = [...new Set(awaited.flatMap(([, volumes]) => volumes.nodes))].sort();
+  const describeEnd = (kind: AwaitedVolumes['afterwards'], effect: string): string[] => {
+    const ending = awaited.filter(([, { afterwards }]) => afterwards === kind);
+    if (ending.length === 0) return [];
+    const seconds = Math.min(...ending.map(([, { waitMs }]) => waitMs)) / 1000;
+    return [
+      `After ${seconds} s in all, shards ${rangesText(ending.map(([shard]) => shard))} ${effect}`,
+    ];
+  };
+  const ends = [
+    ...describeEnd('recover', 'continue with other copies'),
+    ...describeEnd('lost', 'restart with empty data'),
+  ];
   const texts = [
-    `Shards ${listShards(() => true)} wait up to ${limits.volumesMs / 60_000} minutes for the volumes of ` +
+    `Shards ${listShards(() => true)} wait for the volumes of ` +
       `${namesText(nodes)}, which can have the latest data. If these nodes don't start, bring them back`,
   ];
-  const emptied = listShards(({ restartsEmpty }) => restartsEmpty);
-  if (emptied !== '') {
+  if (ends.length > 0) {
     texts.push(
-      `After that, shards ${emptied} restart with empty data. They continue to wait with ` +
-        'spec.failover.totalLoss: Hold, unless you have accepted their loss',
+      ...ends,
+      'spec.failover.totalLoss: Hold prevents that, unless you have accepted the loss',
     );
   }
   const copied = listShards(({ hasCopy }) => hasCopy);

@@ -21,6 +21,8 @@ export interface RecoveryInput {
   >;
   /** The stored copies of this shard, by node. Nodes that have not read their volume are missing. */
   readonly copies: ReadonlyMap<string, readonly StoredCopyName[]>;
+  /** Nodes that have reported a copy since the loss. */
+  readonly formerHolders?: readonly string[];
   readonly totalLoss: TotalLoss;
   /** A person has accepted the loss of this shard. */
   readonly isAccepted: boolean;
@@ -32,8 +34,10 @@ export interface AwaitedVolumes {
   readonly nodes: readonly string[];
   /** Another node has a copy, which continues if a person accepts the loss. */
   readonly hasCopy: boolean;
-  /** After the wait, the shard begins empty without a person. */
-  readonly restartsEmpty: boolean;
+  /** The length of the whole wait. */
+  readonly waitMs: number;
+  /** What happens if the volumes don't return. */
+  readonly afterwards: Recovery['kind'];
 }
 
 export type Recovery =
@@ -61,16 +65,16 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const best = isOutdated ? undefined : chooseCopy(content, names);
   const missing = unreadVolumes(input);
   const copy = best ?? newest;
-  const isKnown = best !== undefined || isAccepted;
-  const forMs = (isKnown ? limits.copiesMs : limits.volumesMs) - waitedMs;
-  if (missing.length > 0 && forMs > 0) {
-    const later = planRecovery({ ...input, waitedMs: Number.POSITIVE_INFINITY });
-    const restartsEmpty = later.kind === 'lost';
-    return {
-      kind: 'wait',
-      forMs,
-      volumes: { nodes: missing, hasCopy: copy !== undefined, restartsEmpty },
-    };
+  // A person can have accepted the loss only in order to continue with such a copy.
+  const silent = (input.formerHolders ?? []).filter((node) => !input.copies.has(node));
+  const awaitsCopy = isAccepted && copy === undefined && silent.length > 0;
+  const isKnown = best !== undefined || (isAccepted && !awaitsCopy);
+  const waitMs = isKnown ? limits.copiesMs : limits.volumesMs;
+  const nodes = awaitsCopy ? [...missing, ...silent] : missing;
+  if (nodes.length > 0 && waitedMs < waitMs) {
+    const afterwards = planRecovery({ ...input, waitedMs: waitMs }).kind;
+    const volumes = { nodes, hasCopy: copy !== undefined, waitMs, afterwards };
+    return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
   }
   if (copy === undefined) {
     return missing.length === 0 || isAccepted || totalLoss === 'Reset'
