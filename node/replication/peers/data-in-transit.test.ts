@@ -5,7 +5,7 @@ import { epoch, generation, incarnation } from '../core/identity.ts';
 import { start } from '../core/position.ts';
 import type { MessageBody } from '../core/replica-messages.ts';
 import type { DataBody } from './data-in-transit.ts';
-import { TestPeer } from './testing/test-peer.ts';
+import { TestPeer, unsentBytesMax } from './testing/test-peer.ts';
 
 const content = Buffer.alloc(2 ** 21);
 const makeBody: Record<DataBody['kind'], (number: number) => DataBody> = {
@@ -20,7 +20,7 @@ const makeBody: Record<DataBody['kind'], (number: number) => DataBody> = {
 
 describe('data on its way to a peer', () => {
   for (const [kind, make] of Object.entries(makeBody)) {
-    it(`is only sent again after it has arrived: ${kind}`, async () => {
+    it(`is only sent again after it has arrived, and has its own limit: ${kind}`, async () => {
       using leader = new TestPeer('demo-0', 'a', { promiseMs: 60_000 });
       using follower = new TestPeer('demo-1', 'b', { promiseMs: 60_000 });
       leader.peers.setAddresses(new Map([['demo-1', await follower.listen()]]));
@@ -42,7 +42,10 @@ describe('data on its way to a peer', () => {
       expect(isSent(make(2), { shard: 1, inEpoch: 2 })).to.equal(true);
       isSent({ kind: 'commit', committed: 1 });
       await follower.until(() => follower.received.length > 0);
-      expect(isSent(make(2))).to.equal(true);
+      const replies = Buffer.alloc(2 * unsentBytesMax);
+      leader.peers.connectionTo('demo-1')?.answerRequest(1, { outcome: 'executed', replies });
+      const sent = Array.from({ length: 40 }, (_, index) => isSent(make(2 + index)));
+      expect(sent.indexOf(false)).to.equal(unsentBytesMax / content.length);
     });
   }
 });

@@ -9,38 +9,56 @@ import type { PeerOutput } from './peer-output.ts';
 
 export type DataBody = Extract<MessageBody, { kind: 'entries' | 'snapshot-cut' }>;
 
+export interface ShardData {
+  readonly shard: number;
+  readonly epoch: Epoch;
+  readonly body: DataBody;
+}
+
 interface SentData {
-  readonly name: string;
+  readonly bytes: number;
   readonly endOffset: number;
 }
 
 export class DataInTransit {
   readonly #output: PeerOutput;
-  /** The last delayed message of each kind, by shard. */
-  readonly #sent = {
-    entries: new Map<number, SentData>(),
-    'snapshot-cut': new Map<number, SentData>(),
-  };
+  /** The delayed messages, the oldest first. `Peers` bounds their bytes. */
+  readonly #sent = new Map<string, SentData>();
+  #bytes = 0;
 
   constructor(output: PeerOutput) {
     this.#output = output;
   }
 
-  /** Call this directly after the output has got the message. */
-  recordSent(shard: number, epoch: Epoch, body: DataBody): void {
-    const { endOffset } = this.#output;
-    if (!this.#output.isInTransit(endOffset)) return;
-    this.#sent[body.kind].set(shard, { name: nameData(epoch, body), endOffset });
+  get bytes(): number {
+    this.#forgetArrived();
+    return this.#bytes;
   }
 
-  hasCopy(shard: number, epoch: Epoch, body: DataBody): boolean {
-    const sent = this.#sent[body.kind].get(shard);
-    if (sent === undefined || !this.#output.isInTransit(sent.endOffset)) return false;
-    return sent.name === nameData(epoch, body);
+  hasCopy(data: ShardData): boolean {
+    this.#forgetArrived();
+    return this.#sent.size > 0 && this.#sent.has(nameData(data));
+  }
+
+  /** Call this directly after the output has got a message that has no copy. */
+  recordSent(data: ShardData, bytes: number): void {
+    const { endOffset } = this.#output;
+    if (!this.#output.isInTransit(endOffset)) return;
+    this.#sent.set(nameData(data), { bytes, endOffset });
+    this.#bytes += bytes;
+  }
+
+  #forgetArrived(): void {
+    if (this.#sent.size === 0) return;
+    for (const [name, { bytes, endOffset }] of this.#sent) {
+      if (this.#output.isInTransit(endOffset)) return;
+      this.#sent.delete(name);
+      this.#bytes -= bytes;
+    }
   }
 }
 
-const nameData = (epoch: Epoch, body: DataBody): string =>
+const nameData = ({ shard, epoch, body }: ShardData): string =>
   body.kind === 'entries'
-    ? `${epoch} ${body.previous.sequence} ${body.entries.length}`
-    : `${epoch} ${body.snapshot} ${body.index}`;
+    ? `${shard} ${epoch} entries ${body.previous.sequence} ${body.entries.length}`
+    : `${shard} ${epoch} snapshot ${body.snapshot} ${body.index}`;

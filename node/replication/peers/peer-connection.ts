@@ -1,7 +1,7 @@
 /**
  * The connection to an authenticated peer (`introduction.ts`). It combines the messages of an
  * event-loop turn into few frames, and passes received messages on. Messages arrive in order, but
- * heartbeats, their answers and acknowledgements can overtake others (`peer-output.ts`). If the
+ * urgent ones, such as heartbeats and acknowledgements, can overtake others (`peer-output.ts`). If the
  * connection breaks, the rest is lost, and the sender repeats it on the next connection.
  */
 
@@ -175,7 +175,12 @@ export class PeerConnection {
     return this.#output.unsentBytes;
   }
 
-  /** The same, including the messages that wait for `flush`. */
+  /** Those of entries and snapshots, including the window. For an older peer, only their upper bound is known. */
+  get unsentDataBytes(): number {
+    return this.#hasFlowControl ? this.inTransit.bytes : this.unsentBytes;
+  }
+
+  /** All unsent bytes, including the messages that wait for `flush`. */
   get heldOutputBytes(): number {
     return this.#output.heldBytes;
   }
@@ -188,9 +193,11 @@ export class PeerConnection {
   }
 
   answerRequest(number: number, answer: ForwardedAnswer): void {
-    this.#sendForwarded(frameField.answers, answer.replies.length, (to) =>
-      writeAnswer(to, number, answer),
-    );
+    const write = (to: WireWriter): void => writeAnswer(to, number, answer);
+    // After a fault, this process can end before it has sent its backlog.
+    if (answer.outcome === 'fault') {
+      writeNested(this.#output.beginUrgentMessage(), frameField.answers, write);
+    } else this.#sendForwarded(frameField.answers, answer.replies.length, write);
   }
 
   /** Sends a message for the subscribers of the other node. */

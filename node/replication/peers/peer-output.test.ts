@@ -59,6 +59,16 @@ describe('the output to a peer', () => {
     }
   }
 
+  it('passes the answer to a crashing command without a further receipt', () => {
+    const outcomes: string[] = [];
+    const link = new VirtualLink({ answer: (_, { outcome }) => outcomes.push(outcome) });
+    sendAnswer(link, 1e6);
+    link.sender.connection.answerRequest(2, { outcome: 'fault', replies: Buffer.alloc(0) });
+    link.sender.connection.flush();
+    link.receiver.connection.listener.received(Buffer.concat(link.sender.wire));
+    expect(outcomes).to.deep.equal(['fault']);
+  });
+
   it('uses its largest window on a fast link', () => {
     const link = new VirtualLink({});
     for (let number = 1; number <= 4; number++) sendAnswer(link, 15e6, number);

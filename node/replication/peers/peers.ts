@@ -43,9 +43,9 @@ export interface PeersOptions {
   /** Called for every connection that has ended, also for one that was replaced. */
   readonly onClosed: (connection: PeerConnection) => void;
   /**
-   * Unsent bytes of a peer from which on entries and parts of snapshots are skipped. The core sends
-   * everything again that is not acknowledged. Without this limit, each repetition would add to the
-   * unsent bytes.
+   * Unsent bytes of entries and parts of snapshots for one peer, from which on further ones are
+   * skipped. The core sends everything again that is not acknowledged. Other messages don't count,
+   * because they could keep all writes from their commits.
    */
   readonly unsentBytesMax: number;
 }
@@ -73,6 +73,7 @@ export class Peers implements Disposable {
   readonly #unflushed: PeerConnection[] = [];
   /** The last encoded entries or part of a snapshot, as a frame with one message. */
   #encoded = new WireWriter(limits.encodedBytesKept);
+  #encodedBytes = 0;
   #encodedBody: MessageBody | undefined;
   /** The parts of the whole frame, if it is long. */
   #longFrame: readonly Uint8Array[] | undefined;
@@ -127,13 +128,14 @@ export class Peers implements Disposable {
     if (connection === undefined) return;
     const { body } = message;
     if (body.kind === 'entries' || body.kind === 'snapshot-cut') {
-      if (connection.unsentBytes > this.#options.unsentBytesMax) return;
-      if (connection.inTransit.hasCopy(shard, message.epoch, body)) return;
+      if (connection.unsentDataBytes > this.#options.unsentBytesMax) return;
+      const data = { shard, epoch: message.epoch, body };
+      if (connection.inTransit.hasCopy(data)) return;
       // Followers at the same position get the same bytes.
       if (this.#encodedBody !== body) this.#encode(shard, message);
       if (this.#longFrame === undefined) connection.sendEncoded(this.#encoded);
       else connection.sendFrame(this.#longFrame);
-      connection.inTransit.recordSent(shard, message.epoch, body);
+      connection.inTransit.recordSent(data, this.#encodedBytes);
     } else {
       connection.send(shard, message);
     }
@@ -148,6 +150,7 @@ export class Peers implements Disposable {
     writeShardMessage(frame, shard, message, this.#options.context);
     frame.close(start);
     this.#encodedBody = message.body;
+    this.#encodedBytes = frame.length;
     this.#longFrame = undefined;
     if (frame.length <= limits.encodedBytesKept) return;
     frame.buffer.writeUInt32BE(frame.length - headerBytes);

@@ -12,6 +12,7 @@ import { Peers } from '../peers.ts';
 import { TcpTransport } from '../tcp-transport.ts';
 
 export const key = Buffer.alloc(32, 'k');
+export const unsentBytesMax = 2 ** 25;
 
 export interface TestPeerOptions extends Partial<PeerIdentity> {
   /** A connection ends after so long without a byte, and this node sends no heartbeats. */
@@ -68,7 +69,7 @@ export class TestPeer implements Disposable {
         answer: () => {},
         publication: () => {},
       }),
-      unsentBytesMax: 2 ** 25,
+      unsentBytesMax,
       onPeer: (peer, state) => this.#recordEvent(`${peer} ${state}`),
       onRefused,
       onClosed: () => this.onClosed(),
