@@ -53,6 +53,8 @@ function waitBehindBatch(
       command.park(0, retry?.reason ?? ParkReason.Frozen);
     },
     replaceParked: () => false,
+    client: { hasLeft: false },
+    finish: () => {},
     refuseParked: (text) => {
       error = text?.split(' ')[0];
     },
@@ -85,6 +87,8 @@ describe('a write behind a slow batch', () => {
           hasRun = !time.isOver;
         },
         replaceParked: () => false,
+        client: { hasLeft: false },
+        finish: () => {},
         refuseParked: () => undefined,
       },
     );

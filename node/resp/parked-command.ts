@@ -17,6 +17,9 @@ const parkErrors: Readonly<Record<ShardReason, string>> = {
 };
 
 export interface ParkedOwner {
+  readonly client: { readonly hasLeft: boolean };
+  /** Drops the parked command and all later ones, and closes the connection. */
+  finish(): void;
   /** Bytes of the parked command, and of the input behind it. */
   readonly heldBytes: number;
   /** The view is valid until the next input. */
@@ -81,7 +84,14 @@ export class ParkedCommand implements Parked {
 
   wake(): void {
     this.#wokenMs = this.#context.clock.monotonicMs();
-    this.#context.time.runWoken(this.#sinceMs, () => this.#owner.retryParked());
+    if (this.#isOutdated) this.#owner.finish();
+    else this.#context.time.runWoken(this.#sinceMs, () => this.#owner.retryParked());
+  }
+
+  /** The client has given up while the shard did not serve, and may have sent a newer write. */
+  get #isOutdated(): boolean {
+    if (this.#reason !== ParkReason.NotServing || !this.#owner.client.hasLeft) return false;
+    return this.#wokenMs - this.#sinceMs > serverLimits.abandonedWriteMs;
   }
 
   /** An error only helps the client if another node can do better. Slow disks and busy hosts are no such case. */

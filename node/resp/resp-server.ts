@@ -419,7 +419,6 @@ export class RespServer {
     if (this.#router !== undefined) roomReserve.reviewWaiters(forwardingRoom, this.#router);
     this.#services.reads.endAbandoned();
     this.#router?.reads.endAbandoned();
-    this.#router?.cancelAbandonedReads();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();
     this.#drain?.scheduleClosing();

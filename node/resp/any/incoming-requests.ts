@@ -12,19 +12,19 @@ const nothing = new Uint8Array(0);
 
 export class IncomingRequests {
   readonly #options: IncomingOptions;
-  /** Unfinished reads of other nodes, by their numbers, and whether they are cancelled. */
-  readonly #reads = new WeakMap<RequestConnection, Map<number, boolean>>();
+  /** Unfinished requests of other nodes, by their numbers, and whether their clients have given up. */
+  readonly #unfinished = new WeakMap<RequestConnection, Map<number, boolean>>();
 
   constructor(options: IncomingOptions) {
     this.#options = options;
   }
 
-  /** A request with the number of an unfinished read cancels that read. */
+  /** A request with the number of an unfinished one cancels it. A write only stops if it waits for a leader. */
   serveRequest(from: RequestConnection, number: number, request: ForwardedRequest): void {
     const { executor, network } = this.#options;
-    const reads = this.#reads.get(from) ?? new Map<number, boolean>();
-    if (reads.has(number)) {
-      reads.set(number, true);
+    const unfinished = this.#unfinished.get(from) ?? new Map<number, boolean>();
+    if (unfinished.has(number)) {
+      unfinished.set(number, true);
       return;
     }
     if (mustAwaitBacklog(from, request.commands)) {
@@ -35,12 +35,15 @@ export class IncomingRequests {
     let isAnswered = false;
     executor.execute(request, {
       get isGone() {
-        return from.closed || reads.get(number) === true;
+        return from.closed || (request.id === undefined && this.isOutdated === true);
+      },
+      get isOutdated() {
+        return unfinished.get(number) === true;
       },
       hasBacklog: () => mustAwaitBacklog(from, request.commands),
       onAnswer: (outcome, replies) => {
         isAnswered = true;
-        reads.delete(number);
+        unfinished.delete(number);
         if (from.closed) return;
         from.answerRequest(number, { outcome, replies });
         network?.requestFlush(from);
@@ -51,7 +54,7 @@ export class IncomingRequests {
         from.flush();
       },
     });
-    if (!isAnswered && request.id === undefined) this.#reads.set(from, reads.set(number, false));
+    if (!isAnswered) this.#unfinished.set(from, unfinished.set(number, false));
   }
 
   /** The function outlives the request. It has its own scope, so that it doesn't keep the frame of the request. */

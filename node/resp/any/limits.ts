@@ -12,6 +12,8 @@ export const forwardingLimits = {
    * a failover costs more work.
    */
   forwardRetryMs: 10,
+  /** Interval of the search for forwarded requests without a client. Longer: such a write more often overwrites a newer one. */
+  abandonedCheckMs: 10,
   /** Requests that are sent again at the same time: about 1 ms of work. */
   forwardRetriesMax: 500,
   /**

@@ -78,6 +78,8 @@ export class RequestExecution implements Parked, Holder {
   #roomUntilMs = 0;
   /** Waits for the shard, or for the next event-loop turn. */
   #waits = false;
+  /** It has waited while the shard did not serve. */
+  #hasAwaitedLeader = false;
   /** The last wait was for memory. */
   #waitsForMemory = false;
   /** `Engine.arrivals` of the slot when a command found no elements. */
@@ -101,7 +103,8 @@ export class RequestExecution implements Parked, Holder {
     const { context, request, requester, unfinished } = this.#options;
     const { length } = request.commands;
     while (this.#at < length && this.#failure === undefined && !this.#isPartial) {
-      if (requester.isGone) this.#failure = 'not-executed';
+      const isOutdated = this.#hasAwaitedLeader && this.#canStop && requester.isOutdated;
+      if (requester.isGone || isOutdated) this.#failure = 'not-executed';
       else if (context.time.isOverAfter(length - this.#at) || unfinished.mustYield(this)) {
         this.#waits = true;
         unfinished.markPaused(this, this.#replyBytes);
@@ -422,6 +425,7 @@ export class RequestExecution implements Parked, Holder {
       this.#parkedSinceMs = clock.monotonicMs();
       this.parkedUntilMs = this.#parkedSinceMs + promiseMs() * promises;
     }
+    this.#hasAwaitedLeader ||= reason === ParkReason.NotServing;
     this.#waitsForMemory = reason === ParkReason.Memory;
     if (this.#waitsForMemory) {
       this.#roomUntilMs ||= clock.monotonicMs() + serverLimits.roomPatienceMs;

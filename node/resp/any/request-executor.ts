@@ -43,6 +43,8 @@ export interface ExecutorContext {
 export interface Requester {
   /** Nobody waits any more. Commands that have not run are dropped. */
   readonly isGone: boolean;
+  /** The client has given up, and may have sent a newer write. This one must not wait for a leader. */
+  readonly isOutdated?: boolean;
   /** Whether earlier answers are still unsent, so that no further command should begin. */
   hasBacklog?(): boolean;
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void;

@@ -24,6 +24,7 @@ import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../../runtime/statistics.ts';
 import type { Services } from '../resp-context.ts';
 import { SlicedReads } from '../sliced-reads.ts';
+import { AbandonedRequests } from './abandoned-requests.ts';
 import type { ClientRequest } from './client-request.ts';
 import { IncomingRequests } from './incoming-requests.ts';
 import { KeptReplies } from './kept-replies.ts';
@@ -65,9 +66,6 @@ export interface RouterOptions {
 
 const nothing = new Uint8Array(0);
 
-const isAbandonedWrite = ({ writes, isFlush, hasLeft }: ClientRequest): boolean =>
-  (writes || isFlush === true) && hasLeft === true;
-
 export class RequestRouter implements Forwarding {
   readonly services: Services;
   readonly receiverCounts = new ReceiverCounts(this);
@@ -83,6 +81,7 @@ export class RequestRouter implements Forwarding {
   readonly #room: ReplyRoom;
   /** Requests that other nodes execute, by their numbers. */
   readonly #sent = new Map<RequestConnection, Map<number, RoutedRequest>>();
+  readonly #abandoned: AbandonedRequests;
   readonly #incoming: IncomingRequests;
   /** Requests that have no leader at the moment. */
   readonly #waiting: RoutedRequest[] = [];
@@ -97,6 +96,7 @@ export class RequestRouter implements Forwarding {
     const { services, random } = options;
     this.services = services;
     this.reads = new SlicedReads(services.time);
+    this.#abandoned = new AbandonedRequests(this.#sent, options.network);
     this.#incoming = new IncomingRequests(options);
     this.#kept = new KeptReplies(services.engine);
     this.#room = new ReplyRoom(options.replyBytesMax);
@@ -165,7 +165,7 @@ export class RequestRouter implements Forwarding {
       this.#end(routed, nothing);
       return;
     }
-    if (connection === undefined && isAbandonedWrite(routed.request)) {
+    if (connection === undefined && routed.isAbandonedWrite) {
       this.#giveUp(routed);
       return;
     }
@@ -180,6 +180,7 @@ export class RequestRouter implements Forwarding {
     const sent = this.#sent.get(connection);
     if (sent === undefined) this.#sent.set(connection, new Map([[number, routed]]));
     else sent.set(number, routed);
+    this.#abandoned.watchRequests();
     connection.forward(number, routed);
     network?.requestFlush(connection);
   }
@@ -213,20 +214,13 @@ export class RequestRouter implements Forwarding {
     for (const routed of waiting) {
       // Nobody expects the effect of this command any more, and later ones can have replaced it.
       if (routed.isGone) this.#end(routed, nothing);
-      else if (this.#isOutdated(routed)) this.#giveUp(routed);
+      else if (routed.isOutdated) this.#giveUp(routed);
       else if (routed.replyBytes > 0 && !this.#room.beginAttempt(routed, nowMs)) {
         this.#retry(routed);
       } else if (routed.isRead && !fits(routed.replyBytes)) this.#retry(routed);
       else if (routed.kept === undefined) this.#route(routed);
       else this.#end(routed, Buffer.from(routed.kept));
     }
-  }
-
-  /** The client has given up, and may have sent a newer write to another node. */
-  #isOutdated({ request, replyBytes, sinceMs }: RoutedRequest): boolean {
-    const ageMs = this.services.clock.monotonicMs() - sinceMs;
-    // A request with replies was executed already.
-    return isAbandonedWrite(request) && replyBytes === 0 && ageMs > serverLimits.abandonedWriteMs;
   }
 
   /** Handles the result of one attempt. */
@@ -380,19 +374,6 @@ export class RequestRouter implements Forwarding {
     this.#room.heldBytes += replies.length;
     this.#options.spare.prepareCopy(replies.length + (request.collectedBytes ?? 0));
     request.onReplies(replies, routed);
-  }
-
-  /** Lets other nodes stop reads whose clients have gone: it repeats their numbers without commands. */
-  cancelAbandonedReads(): void {
-    for (const [connection, sent] of this.#sent) {
-      if (connection.unsentBytes > forwardingLimits.forwardUnsentBytesMax) continue;
-      for (const [number, { request, shard, protocol, database }] of sent) {
-        if (request.writes || !request.isGone) continue;
-        const empty = { firstSlot: 0, lastSlot: 0, commands: nothing, id: undefined };
-        connection.forward(number, { ...empty, shard, protocol, database });
-        this.#options.network?.requestFlush(connection);
-      }
-    }
   }
 
   // Messages of other nodes.

@@ -5,6 +5,7 @@ import type {
   ForwardedOutcome,
   ForwardedRequest,
 } from '../../replication/peers/forwarded-messages.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import type { Attempts, ClientRequest } from './client-request.ts';
 import { markRefusalsUnknown } from './partial-writes.ts';
 import { replyEnd } from './reply-end.ts';
@@ -43,6 +44,8 @@ export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
   hasLostAttempt: boolean;
   isFinal = false;
   forwardedNumber = 0;
+  /** The last attempt whose node has got the notice that the client has given up. */
+  cancelledNumber = 0;
   /** Length of replies that had no room. Requesting them again without room would only keep the leader busy. */
   replyBytes = 0;
   /** These replies, if the request writes. Then it isn't sent again. */
@@ -89,6 +92,17 @@ export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
 
   get isGone(): boolean {
     return this.request.isGone;
+  }
+
+  get isAbandonedWrite(): boolean {
+    const { request } = this;
+    return (request.writes || request.isFlush === true) && request.hasLeft === true;
+  }
+
+  get isOutdated(): boolean {
+    // A request with replies was executed already.
+    if (!this.isAbandonedWrite || this.replyBytes > 0) return false;
+    return this.#router.services.clock.monotonicMs() - this.sinceMs > serverLimits.abandonedWriteMs;
   }
 
   /** Whether the commands only read keys. */

@@ -1,0 +1,47 @@
+/** A client whose write has timed out closes its connection, and can send a newer write on another one. */
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { serverLimits } from '../runtime/limits.ts';
+import { RawClient } from '../server/testing/raw-client.ts';
+import { serveAny } from '../server/testing/serve-any.ts';
+import { forwardingLimits } from './any/limits.ts';
+
+const writes = {
+  command: [['SET', 'k', 'old']],
+  script: [['EVAL', 'return redis.call("SET", KEYS[1], "old")', '1', 'k']],
+  transaction: [['MULTI'], ['SET', 'k', 'old'], ['EXEC']],
+};
+const ways = ['the port direct', 'the port any', 'another node'];
+
+/** Returns the reply to a GET after the write has waited for the promises of its leader. */
+async function readAfterWait(way: number, commands: string[][], leaves: boolean): Promise<string> {
+  await using served = await serveAny(2, { settings: { promiseMilliseconds: 60_000 }, shards: 1 });
+  const { port, engine, statistics } = served.nodes[0] ?? expect.fail('no node');
+  const serving = engine.serving(0);
+  if (serving.role !== 'leader') expect.fail('no leader');
+  engine.publish(0, { ...serving, writable: false, readUntilMs: 0 });
+  await using client = await RawClient.connect([port, ...served.ports][way] ?? 0);
+  for (const words of commands) client.command(...words);
+  while (statistics.sum('parked') === 0) await nextTurn();
+  await sleep(serverLimits.abandonedWriteMs);
+  if (leaves) await new Promise<void>((resolve) => client.socket.end(resolve));
+  else client.command('QUIT');
+  // The end of the connection, the check and its notice each need a turn of the event loop.
+  for (let turn = 0; turn < 5; turn++) await sleep(forwardingLimits.abandonedCheckMs);
+  engine.publish(0, serving);
+  await client.rest();
+  await using reader = await RawClient.connect(port);
+  return await reader.command('GET', 'k').line();
+}
+
+describe('a write that waits at a new leader', () => {
+  for (const [way, name] of ways.entries()) {
+    for (const [kind, commands] of Object.entries(writes)) {
+      it(`only runs if its client has stayed: a ${kind} through ${name}`, async () => {
+        expect(await readAfterWait(way, commands, false)).to.equal('$3');
+        expect(await readAfterWait(way, commands, true)).to.equal('$-1');
+      });
+    }
+  }
+});
