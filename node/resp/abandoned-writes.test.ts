@@ -14,6 +14,11 @@ const writes = {
 };
 const ways = ['the port direct', 'the port any', 'another node'];
 
+/** The end of a connection, the check and its notice each need a turn of the event loop. */
+async function awaitNotice(): Promise<void> {
+  for (let turn = 0; turn < 5; turn++) await sleep(forwardingLimits.abandonedCheckMs);
+}
+
 /** Returns the reply to a GET after the write has waited for the promises of its leader. */
 async function readAfterWait(way: number, commands: string[][], leaves: boolean): Promise<string> {
   await using served = await serveAny(2, { settings: { promiseMilliseconds: 60_000 }, shards: 1 });
@@ -27,8 +32,7 @@ async function readAfterWait(way: number, commands: string[][], leaves: boolean)
   await sleep(serverLimits.abandonedWriteMs);
   if (leaves) await new Promise<void>((resolve) => client.socket.end(resolve));
   else client.command('QUIT');
-  // The end of the connection, the check and its notice each need a turn of the event loop.
-  for (let turn = 0; turn < 5; turn++) await sleep(forwardingLimits.abandonedCheckMs);
+  await awaitNotice();
   engine.publish(0, serving);
   await client.rest();
   await using reader = await RawClient.connect(port);
@@ -36,6 +40,34 @@ async function readAfterWait(way: number, commands: string[][], leaves: boolean)
 }
 
 describe('a write that waits at a new leader', () => {
+  for (const node of [0, 1]) {
+    it(`also stops if it has waited at node ${node} before, and the leader is only busy`, async () => {
+      await using served = await serveAny(2, {
+        settings: { promiseMilliseconds: 60_000 },
+        shards: 1,
+      });
+      const { port, services } = served.nodes[0] ?? expect.fail('no node');
+      await using client = await RawClient.connect(served.ports[node] ?? 0);
+      served.lead(0, undefined);
+      client.command('SET', 'k', 'old');
+      while (served.nodes[node]?.statistics.sum('repeatedRequests') === 0) await nextTurn();
+      const { promise: postponed, resolve } = Promise.withResolvers<void>();
+      services.time.isOverAfter = () => {
+        resolve();
+        return true;
+      };
+      served.lead(0, 0);
+      await postponed;
+      await sleep(serverLimits.abandonedWriteMs);
+      client.socket.end();
+      await awaitNotice();
+      services.time.isOverAfter = () => false;
+      expect(await client.rest()).to.match(/^-CLUSTERDOWN /);
+      await using reader = await RawClient.connect(port);
+      await reader.expect(['GET', 'k'], '$-1\r\n');
+    });
+  }
+
   for (const [way, name] of ways.entries()) {
     for (const [kind, commands] of Object.entries(writes)) {
       it(`only runs if its client has stayed: a ${kind} through ${name}`, async () => {

@@ -29,6 +29,8 @@ export interface ForwardedRequest {
   readonly keys?: readonly string[] | undefined;
   /** Set if a command writes. The request uses as many numbers as it has commands. */
   readonly id: RequestId | undefined;
+  /** It has waited at the node of its client, usually for a leader. */
+  readonly hasWaited?: boolean;
 }
 
 /**
@@ -90,7 +92,7 @@ export interface RequestConnection {
 
 const requestField = {
   ...{ number: 1, shard: 2, commands: 3, resp3: 4, id: 5, firstSlot: 6, lastSlot: 7, database: 8 },
-  ...{ keys: 9, limitedCommands: 10 },
+  ...{ keys: 9, limitedCommands: 10, hasWaited: 11 },
 } as const;
 const idField = { session: 1, number: 2, answeredBelow: 3 } as const;
 const publicationField = { channel: 1, message: 2, isSharded: 3, isEvent: 4 } as const;
@@ -124,6 +126,7 @@ export function writeRequest(to: WireWriter, number: number, request: ForwardedR
   to.number(requestField.firstSlot, request.firstSlot);
   to.number(requestField.lastSlot, request.lastSlot);
   to.number(requestField.database, request.database);
+  to.number(requestField.hasWaited, request.hasWaited ? 1 : 0);
   if (id === undefined) return;
   const start = to.open(requestField.id);
   to.bytes(idField.session, id.session);
@@ -142,6 +145,7 @@ export function readRequest(from: WireReader): { number: number; request: Forwar
   const keys: string[] = [];
   let protocol: 2 | 3 = 2;
   let database = 0;
+  let hasWaited = false;
   let id: RequestId | undefined;
   while (from.next()) {
     if (from.field === requestField.number) number = from.number();
@@ -153,6 +157,7 @@ export function readRequest(from: WireReader): { number: number; request: Forwar
     else if (from.field === requestField.limitedCommands) limitedCommands = from.kept();
     else if (from.field === requestField.keys) keys.push(latin1(from.view()));
     else if (from.field === requestField.resp3) protocol = from.number() === 0 ? 2 : 3;
+    else if (from.field === requestField.hasWaited) hasWaited = from.number() !== 0;
     else if (from.field === requestField.id) {
       const outer = from.enter();
       id = readId(from);
@@ -160,7 +165,7 @@ export function readRequest(from: WireReader): { number: number; request: Forwar
     } else from.skip();
   }
   if (database >= engineLimits.databases) throw new BrokenFrame('a request has a wrong database');
-  const request = { shard, firstSlot, lastSlot, commands, protocol, database, id };
+  const request = { shard, firstSlot, lastSlot, commands, protocol, database, id, hasWaited };
   return {
     number,
     request:

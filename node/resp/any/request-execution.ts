@@ -78,8 +78,8 @@ export class RequestExecution implements Parked, Holder {
   #roomUntilMs = 0;
   /** Waits for the shard, or for the next event-loop turn. */
   #waits = false;
-  /** It has waited while the shard did not serve. */
-  #hasAwaitedLeader = false;
+  /** It has waited while the shard did not serve, here or at the node of its client. */
+  #hasAwaitedLeader: boolean;
   /** The last wait was for memory. */
   #waitsForMemory = false;
   /** `Engine.arrivals` of the slot when a command found no elements. */
@@ -87,6 +87,7 @@ export class RequestExecution implements Parked, Holder {
 
   constructor(options: ExecutionOptions) {
     this.#options = options;
+    this.#hasAwaitedLeader = options.request.hasWaited === true;
   }
 
   run(): void {

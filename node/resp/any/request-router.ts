@@ -197,6 +197,7 @@ export class RequestRouter implements Forwarding {
 
   #wait(routed: RoutedRequest): void {
     this.#options.statistics.add('repeatedRequests', 1);
+    routed.hasWaited = true;
     this.#waiting.push(routed);
     this.#startTimer();
   }

@@ -43,6 +43,7 @@ export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
   mayBeExecuted = false;
   hasLostAttempt: boolean;
   isFinal = false;
+  hasWaited = false;
   forwardedNumber = 0;
   /** The last attempt whose node has got the notice that the client has given up. */
   cancelledNumber = 0;
