@@ -30,7 +30,8 @@ export const reasons = {
   Ready: {
     Ready: {
       status: true,
-      meaning: 'Every shard has a serving leader, and all pods and copies are up to date.',
+      meaning:
+        'Every shard has a serving leader, and no pod or copy waits for a change of the spec.',
       action: nothing,
     },
     Creating: { status: false, meaning: 'The cluster is being created.', action: nothing },
