@@ -30,7 +30,6 @@ export class ObservationHistory {
   readonly #podOfMember = new Map<string, string>();
   readonly #hasPodEnded = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
-  readonly #names = new Map<string, readonly string[]>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
   readonly #reportedGenerations = new Map<string, string>();
@@ -177,13 +176,6 @@ export class ObservationHistory {
     if (before?.state === state) return before.sinceMs;
     setBounded(this.#states, subject, { state, sinceMs: nowMs });
     return nowMs;
-  }
-
-  /** Returns these names, and all that earlier calls have passed for the subject. */
-  collectNames(subject: string, names: readonly string[]): readonly string[] {
-    const all = [...new Set([...(this.#names.get(subject) ?? []), ...names])];
-    setBounded(this.#names, subject, all);
-    return all;
   }
 
   forgetFact(fact: string): void {

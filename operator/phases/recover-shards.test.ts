@@ -180,15 +180,15 @@ describe('shards with stored copies', () => {
       );
       expect(message).to.include(`${annotations.acceptDataLoss}=0-5`);
       world.annotate({ [annotations.acceptDataLoss]: '0-5' });
-      // The acceptance was meant for the other copies, so a missed answer must not empty the shards.
-      await failPower([]);
-      world.offsetMs += 2 * limits.copiesMs;
-      await failPower(['demo-0', 'demo-1']);
+      await world.settle();
       expect(world.condition('Progressing')?.message).to.include(
         '60 s in all, shards 0-5 continue',
       );
-      world.offsetMs += limits.copiesMs;
-      await world.settle();
+      // The acceptance was meant for the other copies, so a missed answer must not empty the shards.
+      world.restartOperator();
+      await failPower([]);
+      world.offsetMs += 2 * limits.copiesMs;
+      await failPower(['demo-0', 'demo-1']);
       expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
       expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
     });

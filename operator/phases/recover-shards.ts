@@ -85,16 +85,21 @@ function planShard(context: Context, loss: Loss, answers: readonly NodeReplicas[
   // An earlier loss proves nothing about this one, and a node that has answered is there.
   const { inSync, generation } = content;
   const lost = `${generation} ${inSync.map(memberText)}`;
-  const subject = `${cluster.metadata.uid}/${loss.shard} volumes`;
-  const holders = [...copies].filter(([, names]) => names.length > 0).map(([node]) => node);
-  const formerHolders = tools.history.collectNames(`${subject} ${lost}`, holders);
+  const measureMs = (subject: string, state: string): number => {
+    const key = `${cluster.metadata.uid}/${loss.shard} ${subject}`;
+    return nowMs - tools.history.unchangedSinceMs(key, `${lost} ${state}`, nowMs);
+  };
+  const silentMs = new Map<string, number>();
+  for (const node of content.assignment.filter((one) => !loss.nodes.includes(one))) {
+    const forMs = measureMs(node, `${copies.has(node)}`);
+    if (!copies.has(node)) silentMs.set(node, forMs);
+  }
   const { totalLoss } = resolved;
-  // The wait also begins again after a fault that has forced `Hold`, and when the last copy vanishes.
-  const state = `${lost} lacks ${unreadVolumes({ content, copies })} ${totalLoss} ${holders.length > 0}`;
   const recovery = planRecovery({
-    ...{ content, copies, formerHolders, totalLoss },
+    ...{ content, copies, silentMs, totalLoss },
     isAccepted: acceptance.shards.has(loss.shard),
-    waitedMs: nowMs - tools.history.unchangedSinceMs(subject, state, nowMs),
+    // The wait also begins again after a fault that has forced `Hold`.
+    waitedMs: measureMs('volumes', `${totalLoss} lacks ${unreadVolumes({ content, copies })}`),
   });
   if (recovery.kind !== 'recover' || !mayStillServe(context, loss, content)) return recovery;
   if (sameMember(content.recoverFrom, recovery.copy.member)) return recovery;

@@ -62,6 +62,17 @@ describe('the plan of a recovery', () => {
     expect(plan([short], { isAccepted: true }).kind).to.equal('wait');
   });
 
+  it('waits for a limited time for other nodes before an accepted loss empties the shard', () => {
+    const planAfter = (forMs: number) =>
+      plan([], {
+        isAccepted: true,
+        waitedMs: limits.volumesMs,
+        silentMs: new Map([['demo-2', forMs]]),
+      });
+    expect(planAfter(limits.volumesMs - 1)).to.include({ kind: 'wait', forMs: 1 });
+    expect(planAfter(limits.volumesMs).kind).to.equal('lost');
+  });
+
   it('then asks a person, or takes what there is under Reset', () => {
     const late = { waitedMs: limits.volumesMs };
     const known = { copy: short, missing: ['demo-0'] };

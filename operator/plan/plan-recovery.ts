@@ -21,8 +21,8 @@ export interface RecoveryInput {
   >;
   /** The stored copies of this shard, by node. Nodes that have not read their volume are missing. */
   readonly copies: ReadonlyMap<string, readonly StoredCopyName[]>;
-  /** Nodes that have reported a copy since the loss. */
-  readonly formerHolders?: readonly string[];
+  /** For how many milliseconds each assigned node outside the set has not reported its volume. */
+  readonly silentMs?: ReadonlyMap<string, number>;
   readonly totalLoss: TotalLoss;
   /** A person has accepted the loss of this shard. */
   readonly isAccepted: boolean;
@@ -65,15 +65,21 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const best = isOutdated ? undefined : chooseCopy(content, names);
   const missing = unreadVolumes(input);
   const copy = best ?? newest;
-  // A person can have accepted the loss only in order to continue with such a copy.
-  const silent = (input.formerHolders ?? []).filter((node) => !input.copies.has(node));
-  const awaitsCopy = isAccepted && copy === undefined && silent.length > 0;
-  const isKnown = best !== undefined || (isAccepted && !awaitsCopy);
-  const waitMs = isKnown ? limits.copiesMs : limits.volumesMs;
-  const nodes = awaitsCopy ? [...missing, ...silent] : missing;
-  if (nodes.length > 0 && waitedMs < waitMs) {
+  const waitMs = best !== undefined || isAccepted ? limits.copiesMs : limits.volumesMs;
+  // A person can have accepted the loss only in order to continue with the copy of such a node.
+  const silent = [...(input.silentMs ?? [])].filter(([, forMs]) => forMs < limits.volumesMs);
+  if (isAccepted && copy === undefined && silent.length > 0) {
+    const nodes = [...missing, ...silent.map(([node]) => node)];
+    const forMs = limits.volumesMs - Math.min(...silent.map(([, forMs]) => forMs));
+    return {
+      kind: 'wait',
+      forMs,
+      volumes: { nodes, hasCopy: false, waitMs: limits.volumesMs, afterwards: 'lost' },
+    };
+  }
+  if (missing.length > 0 && waitedMs < waitMs) {
     const afterwards = planRecovery({ ...input, waitedMs: waitMs }).kind;
-    const volumes = { nodes, hasCopy: copy !== undefined, waitMs, afterwards };
+    const volumes = { nodes: missing, hasCopy: copy !== undefined, waitMs, afterwards };
     return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
   }
   if (copy === undefined) {
