@@ -19,7 +19,7 @@ async function awaitNotice(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) await sleep(forwardingLimits.abandonedCheckMs);
 }
 
-/** Returns the reply to a GET after the write has waited for the promises of its leader. */
+/** The commands wait for the promises of their leader. Returns their replies, and the first line of a later GET. */
 async function readAfterWait(way: number, commands: string[][], leaves: boolean): Promise<string> {
   await using served = await serveAny(2, { settings: { promiseMilliseconds: 60_000 }, shards: 1 });
   const { port, engine, statistics } = served.nodes[0] ?? expect.fail('no node');
@@ -34,9 +34,9 @@ async function readAfterWait(way: number, commands: string[][], leaves: boolean)
   else client.command('QUIT');
   await awaitNotice();
   engine.publish(0, serving);
-  await client.rest();
+  const replies = await client.rest();
   await using reader = await RawClient.connect(port);
-  return await reader.command('GET', 'k').line();
+  return replies + (await reader.command('GET', 'k').line());
 }
 
 describe('a write that waits at a new leader', () => {
@@ -69,10 +69,14 @@ describe('a write that waits at a new leader', () => {
   }
 
   for (const [way, name] of ways.entries()) {
+    it(`differs from a read, which still gets its reply through ${name}`, async () => {
+      expect(await readAfterWait(way, [['EXISTS', 'k']], true)).to.equal(':0\r\n$-1');
+    });
+
     for (const [kind, commands] of Object.entries(writes)) {
       it(`only runs if its client has stayed: a ${kind} through ${name}`, async () => {
-        expect(await readAfterWait(way, commands, false)).to.equal('$3');
-        expect(await readAfterWait(way, commands, true)).to.equal('$-1');
+        expect(await readAfterWait(way, commands, false)).to.match(/\n\$3$/);
+        expect(await readAfterWait(way, commands, true)).to.match(/-CLUSTERDOWN .*\n\$-1$/s);
       });
     }
   }

@@ -11,7 +11,6 @@ import { messages } from '../engine/reply-texts.ts';
 import { type ExecuteResult, ParkReason, Stop } from '../engine/types.ts';
 import type { Holder } from '../replication/batches.ts';
 import { type CommandPart, CommandReader } from './any/command-reader.ts';
-import { readInline } from './any/inline-command.ts';
 import { BlockedCommand } from './blocked-command.ts';
 import { costOfCall } from './call-cost.ts';
 import type { Client } from './client-state.ts';
@@ -26,6 +25,7 @@ import { ParkedCommand, type ParkedOwner } from './parked-command.ts';
 import type { RespConnection } from './resp-connection.ts';
 import type { ConnectionContext } from './resp-context.ts';
 import { Reply } from './resp-reply.ts';
+import { rowOfCommand } from './row-of-command.ts';
 
 const reader = new CommandReader();
 
@@ -402,8 +402,7 @@ export class CommandRunner {
    * transaction ends, because the client can send all commands again.
    */
   abandonCommand(command: Uint8Array): void {
-    const frame = readInline(command, 0, command.length) ?? command;
-    const row = reader.read(frame, 0, frame.length) ? reader.row() : undefined;
+    const row = rowOfCommand(command);
     this.#context.engine.refuseCommand(this.#handle, commandNumber(row?.name ?? ''));
     this.#client.tracking?.skipCommand(row);
   }

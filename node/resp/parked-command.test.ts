@@ -54,7 +54,6 @@ function waitBehindBatch(
     },
     replaceParked: () => false,
     client: { hasLeft: false },
-    finish: () => {},
     refuseParked: (text) => {
       error = text?.split(' ')[0];
     },
@@ -88,7 +87,6 @@ describe('a write behind a slow batch', () => {
         },
         replaceParked: () => false,
         client: { hasLeft: false },
-        finish: () => {},
         refuseParked: () => undefined,
       },
     );

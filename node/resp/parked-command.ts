@@ -3,6 +3,7 @@ import { ParkReason } from '../engine/types.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { type Parked, patiencePromises } from './parking.ts';
 import type { ConnectionContext } from './resp-context.ts';
+import { rowOfCommand } from './row-of-command.ts';
 import { storageError } from './storage-state.ts';
 
 const busy = 'TRYAGAIN The shard of this key is busy, try again later';
@@ -18,8 +19,6 @@ const parkErrors: Readonly<Record<ShardReason, string>> = {
 
 export interface ParkedOwner {
   readonly client: { readonly hasLeft: boolean };
-  /** Drops the parked command and all later ones, and closes the connection. */
-  finish(): void;
   /** Bytes of the parked command, and of the input behind it. */
   readonly heldBytes: number;
   /** The view is valid until the next input. */
@@ -84,14 +83,15 @@ export class ParkedCommand implements Parked {
 
   wake(): void {
     this.#wokenMs = this.#context.clock.monotonicMs();
-    if (this.#isOutdated) this.#owner.finish();
+    if (this.#isOutdated) this.giveUp();
     else this.#context.time.runWoken(this.#sinceMs, () => this.#owner.retryParked());
   }
 
   /** The client has given up while the shard did not serve, and may have sent a newer write. */
   get #isOutdated(): boolean {
     if (this.#reason !== ParkReason.NotServing || !this.#owner.client.hasLeft) return false;
-    return this.#wokenMs - this.#sinceMs > serverLimits.abandonedWriteMs;
+    if (this.#wokenMs - this.#sinceMs <= serverLimits.abandonedWriteMs) return false;
+    return rowOfCommand(this.#owner.parkedCommand)?.flags.includes('readonly') !== true;
   }
 
   /** An error only helps the client if another node can do better. Slow disks and busy hosts are no such case. */

@@ -81,6 +81,8 @@ export interface RequestConnection {
   /** The process at the other end. */
   readonly peer: Incarnation;
   readonly closed: boolean;
+  /** An older node would answer the cancellation of a write, and the sender would repeat it with a new ID. */
+  readonly canCancelWrites?: boolean;
   /** Bytes that the other node has not taken yet. */
   readonly unsentBytes: number;
   /** `number` identifies the request on this connection. */

@@ -11,6 +11,8 @@ export const limits = {
   splitsSinceProtocol: 2,
   /** Nodes with a lower version know neither pieces nor receipts. */
   flowControlSinceProtocol: 3,
+  /** Nodes with a lower version can only cancel forwarded reads. */
+  cancelledWritesSinceProtocol: 3,
   /**
    * The window has the bytes that a peer reads in this share of a promise. More: heartbeats wait
    * longer. Less: it stays at its minimum if a round trip takes longer.

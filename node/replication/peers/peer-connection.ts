@@ -136,6 +136,10 @@ export class PeerConnection {
     return this.#options.nowMs() - this.#lastReceivedMs;
   }
 
+  get canCancelWrites(): boolean {
+    return this.#options.peer.hello.protocol >= limits.cancelledWritesSinceProtocol;
+  }
+
   get closed(): boolean {
     return this.#closed;
   }

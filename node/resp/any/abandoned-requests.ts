@@ -34,7 +34,9 @@ export class AbandonedRequests {
     for (const [connection, sent] of this.#sent) {
       if (sent.size > 0) this.watchRequests();
       for (const [number, routed] of sent) {
-        const isAbandoned = routed.isGone || (routed.request.writes && routed.isOutdated);
+        const isAbandoned = routed.request.writes
+          ? connection.canCancelWrites && (routed.isGone || routed.isOutdated)
+          : routed.isGone;
         if (!isAbandoned || routed.cancelledNumber === number) continue;
         routed.cancelledNumber = number;
         const { shard, protocol, database } = routed;

@@ -156,6 +156,7 @@ const incarnationOf = (node: number): Incarnation =>
 
 /** One direction of a connection: messages go to the node at the other end. */
 class Link implements RequestConnection {
+  readonly canCancelWrites = true;
   closed = false;
   unsentBytes = 0;
   readonly peer: Incarnation;
