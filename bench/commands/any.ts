@@ -50,7 +50,7 @@ interface Row {
 
 export const any = command({
   summary: 'ordinary clients on the port any, against cluster clients',
-  brief: '--keys 1000 --rounds 1 --seconds 0.1',
+  brief: '--keys 1000 --rounds 1 --seconds 1',
   options,
   async run(settings, context): Promise<Report> {
     const program = await buildGenerator(context);
