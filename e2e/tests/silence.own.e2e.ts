@@ -151,8 +151,7 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
     const commands = [`GET ${key}`, `DEL ${key}`, `SET ${key} old XX`, `EXPIRE ${key} 1`];
     const sent = commands.map((command) => sendCommand(old, command.split(' ')));
     for (const reply of await Promise.all([waiting, ...sent])) {
-      // After some seconds, the old leader tries to remove its followers. Then it has too few for writes.
-      expect(JSON.stringify(reply)).to.match(/"error".*"(CLUSTERDOWN|NOREPLICAS) /);
+      expect(JSON.stringify(reply)).to.contain('CLUSTERDOWN');
     }
     await heal();
     await wait('condition=InSync', 60, '-n', three.namespace, `rdb/${three.name}`);

@@ -57,8 +57,21 @@ describe('the plan of a recovery', () => {
   });
 
   it('waits for the volumes of all members, and longer while it knows no copy', () => {
-    expect(plan([short])).to.include({ kind: 'wait', forMs: limits.copiesMs });
-    expect(plan([outside])).to.include({ kind: 'wait', forMs: limits.volumesMs });
+    expect(plan([short])).to.deep.equal({
+      kind: 'wait',
+      forMs: limits.copiesMs,
+      volumes: { nodes: ['demo-0'], hasCopy: true, waitMs: limits.copiesMs, afterwards: 'hold' },
+    });
+    expect(plan([outside])).to.deep.equal({
+      kind: 'wait',
+      forMs: limits.volumesMs,
+      volumes: {
+        nodes: ['demo-0', 'demo-1'],
+        hasCopy: true,
+        waitMs: limits.volumesMs,
+        afterwards: 'hold',
+      },
+    });
     expect(plan([short], { isAccepted: true }).kind).to.equal('wait');
   });
 

@@ -66,7 +66,7 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const missing = unreadVolumes(input);
   const copy = best ?? newest;
   const waitMs = best !== undefined || isAccepted ? limits.copiesMs : limits.volumesMs;
-  // A person can have accepted the loss only in order to continue with the copy of such a node.
+  // A person can have accepted the loss only in order to continue with the copy of a node that is silent now.
   const silent = [...(input.silentMs ?? [])].filter(([, forMs]) => forMs < limits.volumesMs);
   if (isAccepted && copy === undefined && silent.length > 0) {
     const nodes = [...missing, ...silent.map(([node]) => node)];

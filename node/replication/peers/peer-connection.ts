@@ -179,7 +179,7 @@ export class PeerConnection {
     return this.#output.unsentBytes;
   }
 
-  /** Those of entries and snapshots, including the window. For an older peer, only their upper bound is known. */
+  /** Bytes of entries and snapshots without a receipt. An older peer sends no receipts, so all unsent bytes count. */
   get unsentDataBytes(): number {
     return this.#hasFlowControl ? this.inTransit.bytes : this.unsentBytes;
   }

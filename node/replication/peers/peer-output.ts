@@ -50,7 +50,7 @@ export class PeerOutput {
     return this.unsentBytes + this.#direct.length;
   }
 
-  /** The last message ends behind at least so many bytes of the connection. */
+  /** The offset in the connection at which the last message ends. Urgent messages can still increase it. */
   get endOffset(): number {
     return this.#writtenBytes + this.#direct.length + this.#waitingBytes;
   }
