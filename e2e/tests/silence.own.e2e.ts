@@ -12,7 +12,7 @@ import { shardKeys } from '../history/keys.ts';
 import { RecordedConnection, type Reply } from '../history/recorded-connection.ts';
 import { nodePods } from '../support/demo.ts';
 import { testEnvironment } from '../support/environment.ts';
-import { againWithinMs, requireThree } from '../support/fault-clusters.ts';
+import { againWithinMs, makeFaultCluster, requireThree } from '../support/fault-clusters.ts';
 import {
   type FaultCluster,
   FaultScenario,
@@ -70,9 +70,13 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
    * Cuts pods and not their hosts. Otherwise the nodes of another cluster would fail over too, and
    * take processor time.
    */
-  const cutFromPeers = async (pod: Pod, way: 'both' | 'out' | 'in'): Promise<void> => {
+  const cutFromPeers = async (
+    pod: Pod,
+    way: 'both' | 'out' | 'in',
+    { namespace, name } = three,
+  ): Promise<void> => {
     const from = pod.status.podIP;
-    for (const { metadata, status } of await nodePods(three.namespace, three.name)) {
+    for (const { metadata, status } of await nodePods(namespace, name)) {
       if (metadata.name === pod.metadata.name) continue;
       if (way === 'in') await cut(status.podIP, from, { oneWay: true });
       else await cut(from, status.podIP, { oneWay: way === 'out' });
@@ -128,10 +132,13 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
 
   // Recorded clients leave such a node at their first error, so their histories don't test this.
   it('a replaced leader that clients still reach: each command ends with an error', async () => {
-    await waitUntilLeadersReturn(three);
-    const readShard = async () => (await shardsOf(three.namespace, three.name))[0];
-    const [key = '', queue = ''] = shardKeys('replaced', three.shards)[0]?.registers ?? [];
-    const pods = await nodePods(three.namespace, three.name);
+    // With a higher minimum, the error of writes changes to NOREPLICAS some seconds after the cut.
+    const cluster = { ...three, name: 'replaced' };
+    await makeFaultCluster(cluster, { minInSyncReplicas: 1 });
+    await waitUntilLeadersReturn(cluster);
+    const readShard = async () => (await shardsOf(cluster.namespace, cluster.name))[0];
+    const [key = '', queue = ''] = shardKeys('replaced', cluster.shards)[0]?.registers ?? [];
+    const pods = await nodePods(cluster.namespace, cluster.name);
     const findLeader = async (): Promise<Pod | undefined> => {
       const node = nodeOf((await readShard())?.leader);
       return pods.find(({ metadata }) => metadata.name === node);
@@ -142,7 +149,7 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
       JSON.stringify(await sendCommand(old, ['INFO', 'clients'])).includes('blocked_clients:1'),
     );
     await cut(old.status.podIP, 'api');
-    await cutFromPeers(old, 'both');
+    await cutFromPeers(old, 'both', cluster);
     await waitUntil('another node accepts a write', 30_000, async () => {
       const leader = (await findLeader()) ?? old;
       return leader !== old && (await sendCommand(leader, ['SET', key, 'new'])).kind === 'text';
@@ -154,7 +161,8 @@ describe('nodes that do not answer', function nodesThatFallSilent() {
       expect(JSON.stringify(reply)).to.contain('CLUSTERDOWN');
     }
     await heal();
-    await wait('condition=InSync', 60, '-n', three.namespace, `rdb/${three.name}`);
+    await wait('condition=InSync', 60, '-n', cluster.namespace, `rdb/${cluster.name}`);
+    await kubectl('delete', 'rdb', '-n', cluster.namespace, cluster.name, '--timeout=60s');
   });
 
   // These come last, because the first test would wait half a minute until the leaders return.
