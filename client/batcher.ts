@@ -2,11 +2,11 @@
  * Collects operations for one node and sends them as Batch calls. Operations of one event-loop turn
  * share a call. While many calls are in flight, operations wait, and the next batches are larger.
  */
-import { Metadata, type ServiceError } from '@grpc/grpc-js';
+import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { BatchRequest, BatchResponse } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import type { Sessions } from '@r-db/proto/write-sessions.ts';
 import { buildBatchRequest } from './batch-request.ts';
-import type { Attempt } from './job.ts';
+import type { Attempt, Job } from './job.ts';
 import { batchBytesMax, batchesPerNodeMax, batchOperationsMax, seedTimeoutMs } from './limits.ts';
 import type { NodeChannel } from './node-channel.ts';
 import { errorFromCall, errorFromOperation, isOutcomeUnknown, RdbError } from './rdb-error.ts';
@@ -79,20 +79,26 @@ export class Batcher {
     const request = buildBatchRequest(jobs, sessions());
     for (const job of jobs) job.uncertainAttempts++;
     try {
-      const timeoutMs = Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs()));
-      this.#handleResults(attempts, await this.#callBatch(request, timeoutMs));
+      this.#handleResults(attempts, await this.#callBatch(request, jobs));
     } catch (error) {
       this.#handleCallError(attempts, error as ServiceError);
     }
   }
 
-  #callBatch(request: BatchRequest, timeoutMs: number): Promise<BatchResponse> {
+  #callBatch(request: BatchRequest, jobs: readonly Job[]): Promise<BatchResponse> {
     const { keyValue } = this.#options.channel;
-    const deadline = Date.now() + timeoutMs;
+    const deadline = Date.now() + Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs()));
+    let hasAnswerBegun = false;
     return new Promise((resolve, reject) => {
-      keyValue.batch(request, new Metadata(), { deadline }, (error, response) => {
+      const call = keyValue.batch(request, new Metadata(), { deadline }, (error, response) => {
+        if (hasAnswerBegun && error?.code === status.DEADLINE_EXCEEDED) {
+          for (const job of jobs) job.hasSlowAnswer = true;
+        }
         if (error) reject(error);
         else resolve(response);
+      });
+      call.once('metadata', () => {
+        hasAnswerBegun = true;
       });
     });
   }

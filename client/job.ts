@@ -44,6 +44,8 @@ export class Job {
   attempts = 0;
   /** Number of attempts without an answer in time. */
   timeouts = 0;
+  /** An answer had begun to arrive when the time of its attempt ended. */
+  hasSlowAnswer = false;
   sessionsEnded = 0;
   /** The node that the newest attempt is sent to. */
   target: Target | undefined;
@@ -119,6 +121,8 @@ export class Job {
   /** Time for the current attempt, in milliseconds. */
   attemptTimeoutMs(): number {
     if (!this.operation.reads && this.id === undefined) return this.remainingMs();
+    // The node works, and each further attempt would transfer the same bytes again.
+    if (this.hasSlowAnswer) return this.remainingMs();
     const doubled = attemptMsMin * 2 ** Math.min(this.timeouts, 20);
     return Math.min(this.remainingMs(), doubled + this.operation.bytes / attemptBytesPerMs);
   }

@@ -1,5 +1,7 @@
 /** A node of the fake cluster: the gRPC services, and the faults that tests order. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  Metadata,
   Server,
   ServerCredentials,
   type ServerUnaryCall,
@@ -59,6 +61,8 @@ export interface FakeNode {
   breaksAfterExecuting: number;
   /** While set, batches and scans wait for it. */
   hold: Promise<void> | undefined;
+  /** Time between the headers and the end of each answer to a batch, as on a slow network. */
+  transferMs: number;
   /** Refusals (SHARD_MOVING) of the next transfers of leadership. */
   readonly handOverRefusals: HandOverRefusal[];
   /** The gRPC port in the topology. */
@@ -89,6 +93,7 @@ export class GrpcNode implements FakeNode {
   breaksAfterExecuting = 0;
   readonly handOverRefusals: HandOverRefusal[] = [];
   hold: Promise<void> | undefined;
+  transferMs = 0;
   silent = false;
   readonly #cluster: Cluster;
   readonly #server: Server;
@@ -221,6 +226,10 @@ export class GrpcNode implements FakeNode {
       operations.map(({ request }) => Buffer.from(request?.value.key ?? []).toString()),
     );
     await this.hold;
+    if (this.transferMs > 0) {
+      call.sendMetadata(new Metadata());
+      await sleep(this.transferMs);
+    }
     const fault = this.faults.shift();
     const id = call.request.requestId;
     const run = (): Outcome[] =>
