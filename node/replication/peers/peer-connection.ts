@@ -243,7 +243,7 @@ export class PeerConnection {
     const message = `${this.peer} broke the protocol: ${what}`;
     const refusal: PeerRefusal = { reason: PeerRefusalReason.BROKEN, message };
     this.#options.onRefused(refusal, false);
-    this.#output.sendUrgentFrame([wholeFrame({ refusal })]);
+    this.#output.writeFrame([wholeFrame({ refusal })]);
     this.#options.peer.socket.end();
     this.#onClose();
   }
@@ -283,7 +283,7 @@ export class PeerConnection {
     if (!isDue || !this.#hasFlowControl) return;
     this.#confirmedBytes = this.#receivedBytes;
     const receipt = encodeFrame((to) => to.number(frameField.receipt, this.#confirmedBytes));
-    this.#output.sendUrgentFrame(receipt);
+    this.#output.writeFrame(receipt);
   }
 
   #readFrames(reader: FrameReader, bytes: Uint8Array): void {

@@ -76,11 +76,11 @@ export class PeerOutput {
     if (this.#mustDelay(parts.reduce((sum, { length }) => sum + length, 0))) {
       for (const part of parts) this.#addToBacklog(part);
       this.#sendPieces();
-    } else this.sendUrgentFrame(parts);
+    } else this.writeFrame(parts);
   }
 
-  /** Passes a whole frame to the socket at once. */
-  sendUrgentFrame(parts: readonly Uint8Array[]): void {
+  /** Passes a whole frame to the socket at once, so it overtakes the backlog. */
+  writeFrame(parts: readonly Uint8Array[]): void {
     for (const part of parts) this.#write(part);
   }
 
@@ -127,7 +127,7 @@ export class PeerOutput {
       if (piece.length === first.length) this.#backlog.shift();
       else this.#backlog[0] = first.subarray(piece.length);
       this.#backlogBytes -= piece.length;
-      this.sendUrgentFrame(encodeFrame((to) => to.longBytes(frameField.piece, piece)));
+      this.writeFrame(encodeFrame((to) => to.longBytes(frameField.piece, piece)));
     }
   }
 
