@@ -194,6 +194,35 @@ describe('shards with stored copies', () => {
     });
   }
 
+  it('do not begin empty if the members with copies are away just after an acceptance', async () => {
+    await start(3);
+    await failPower([]);
+    for (const node of nodes) world.kubernetes.restartContainer(node);
+    world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+    await world.settle();
+    world.offsetMs += 2 * limits.copiesMs;
+    await world.settle();
+    await failPower(nodes);
+    expect(world.kubernetes.copies.losses).to.deep.equal([]);
+    expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+  });
+
+  it('wait for a limited time for a node outside of their assignment, after an acceptance', async () => {
+    await start(1);
+    world.kubernetes.breakPod('demo-2');
+    world.kubernetes.restartContainer('demo-2');
+    await world.settle();
+    world.offsetMs += limits.volumesMs;
+    await world.settle();
+    world.kubernetes.breakPod('demo-0');
+    world.annotate({ [annotations.acceptDataLoss]: '4-5' });
+    await world.settle();
+    expect(world.cluster.metadata.annotations).to.have.property(annotations.acceptDataLoss);
+    world.offsetMs += limits.volumesMs;
+    await world.settle();
+    expect(world.cluster.metadata.annotations).to.deep.equal({});
+  });
+
   it('wait for all volumes again at the next power failure, under Reset', async () => {
     await start(3, 'Reset');
     const { kubernetes } = world;

@@ -29,6 +29,12 @@ interface Recovered {
   readonly missing: readonly string[];
 }
 
+interface VolumeReports {
+  readonly answers: readonly NodeReplicas[];
+  /** For how many milliseconds each node has reported as many stored shards as now, or none. */
+  readonly unchangedMs: ReadonlyMap<string, number>;
+}
+
 export async function recoverShards(context: Context): Promise<void> {
   const { observed, findings, tools, nowMs } = context;
   if (!storesCopies(context)) return;
@@ -39,10 +45,11 @@ export async function recoverShards(context: Context): Promise<void> {
     const answer = node.pod && (await fetchReplicasOf(context, node));
     if (answer !== undefined) answers.push(answer);
   });
+  const reports = { answers, unchangedMs: measureReports(context, answers) };
   const recovered: Recovered[] = [];
   await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
     if (findings.livingShards.has(loss.shard) || findings.answeringEligible.has(loss.shard)) return;
-    const recovery = planShard(context, loss, answers);
+    const recovery = planShard(context, loss, reports);
     // No node has a copy, so `restartLostShards` decides.
     if (recovery.kind === 'lost') return;
     findings.recoveringShards.add(loss.shard);
@@ -71,7 +78,24 @@ export const storesCopies = ({ observed, resolved }: Context): boolean =>
   makesClaims(observed.statefulSet) ||
   observed.nodes.some(({ pod }) => usesVolume(pod?.spec));
 
-function planShard(context: Context, loss: Loss, answers: readonly NodeReplicas[]): Recovery {
+/** Each node has one entry in the history, which has no room for all pairs of nodes and shards. */
+function measureReports(context: Context, answers: readonly NodeReplicas[]): Map<string, number> {
+  const { observed, cluster, tools, nowMs } = context;
+  return new Map(
+    observed.nodes.map(({ name }) => {
+      const replicas = answers.find(({ node }) => node === name)?.replicas ?? [];
+      const read = replicas.filter(({ storedCopy }) => storedCopy !== undefined);
+      const subject = `${cluster.metadata.uid}/${name} read shards`;
+      return [name, nowMs - tools.history.unchangedSinceMs(subject, `${read.length}`, nowMs)];
+    }),
+  );
+}
+
+function planShard(
+  context: Context,
+  loss: Loss,
+  { answers, unchangedMs }: VolumeReports,
+): Recovery {
   const { observed, resolved, acceptance, cluster, tools, nowMs } = context;
   const content = observed.shards.get(loss.shard)?.content;
   if (content === undefined) return { kind: 'wait', forMs: 0 };
@@ -89,11 +113,9 @@ function planShard(context: Context, loss: Loss, answers: readonly NodeReplicas[
     const key = `${cluster.metadata.uid}/${loss.shard} ${subject}`;
     return nowMs - tools.history.unchangedSinceMs(key, `${lost} ${state}`, nowMs);
   };
-  const silentMs = new Map<string, number>();
-  for (const node of content.assignment.filter((one) => !loss.nodes.includes(one))) {
-    const forMs = measureMs(node, `${copies.has(node)}`);
-    if (!copies.has(node)) silentMs.set(node, forMs);
-  }
+  const lossMs = measureMs('loss', '');
+  const silent = [...unchangedMs].filter(([node]) => !copies.has(node));
+  const silentMs = new Map(silent.map(([node, forMs]) => [node, Math.min(forMs, lossMs)]));
   const { totalLoss } = resolved;
   const recovery = planRecovery({
     ...{ content, copies, silentMs, totalLoss },

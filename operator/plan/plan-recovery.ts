@@ -21,7 +21,7 @@ export interface RecoveryInput {
   >;
   /** The stored copies of this shard, by node. Nodes that have not read their volume are missing. */
   readonly copies: ReadonlyMap<string, readonly StoredCopyName[]>;
-  /** For how many milliseconds each assigned node outside the set has not reported its volume. */
+  /** For how many milliseconds each other node has not reported its volume since the loss. */
   readonly silentMs?: ReadonlyMap<string, number>;
   readonly totalLoss: TotalLoss;
   /** A person has accepted the loss of this shard. */
@@ -69,7 +69,7 @@ export function planRecovery(input: RecoveryInput): Recovery {
   // A person can have accepted the loss only in order to continue with the copy of a node that is silent now.
   const silent = [...(input.silentMs ?? [])].filter(([, forMs]) => forMs < limits.volumesMs);
   if (isAccepted && copy === undefined && silent.length > 0) {
-    const nodes = [...missing, ...silent.map(([node]) => node)];
+    const nodes = [...new Set([...missing, ...silent.map(([node]) => node)])];
     const forMs = limits.volumesMs - Math.min(...silent.map(([, forMs]) => forMs));
     return {
       kind: 'wait',
