@@ -11,6 +11,14 @@ const writes = {
   command: [['SET', 'k', 'old']],
   script: [['EVAL', 'return redis.call("SET", KEYS[1], "old")', '1', 'k']],
   transaction: [['MULTI'], ['SET', 'k', 'old'], ['EXEC']],
+  pipeline: [
+    ['SET', '{k}other', 'old'],
+    ['SET', 'k', 'old'],
+  ],
+  'write behind a read': [
+    ['EXISTS', 'k'],
+    ['SET', 'k', 'old'],
+  ],
 };
 const ways = ['the port direct', 'the port any', 'another node'];
 
@@ -27,7 +35,9 @@ async function readAfterWait(way: number, commands: string[][], leaves: boolean)
   if (serving.role !== 'leader') expect.fail('no leader');
   engine.publish(0, { ...serving, writable: false, readUntilMs: 0 });
   await using client = await RawClient.connect([port, ...served.ports][way] ?? 0);
+  client.socket.cork();
   for (const words of commands) client.command(...words);
+  client.socket.uncork();
   while (statistics.sum('parked') === 0) await nextTurn();
   await sleep(serverLimits.abandonedWriteMs);
   if (leaves) await new Promise<void>((resolve) => client.socket.end(resolve));

@@ -51,8 +51,6 @@ export interface RunnerOwner extends ParkedOwner, Holder {
   sendLongValue(): void;
   /** Closes the connection after the last reply. */
   finish(): void;
-  /** Sends an error and closes the connection. */
-  fail(error: string): void;
 }
 
 export interface RunnerOptions {

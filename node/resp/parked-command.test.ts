@@ -53,6 +53,7 @@ function waitBehindBatch(
       command.park(0, retry?.reason ?? ParkReason.Frozen);
     },
     replaceParked: () => false,
+    fail: (text) => expect.fail(text),
     client: { hasLeft: false },
     refuseParked: (text) => {
       error = text?.split(' ')[0];
@@ -86,6 +87,7 @@ describe('a write behind a slow batch', () => {
           hasRun = !time.isOver;
         },
         replaceParked: () => false,
+        fail: (text) => expect.fail(text),
         client: { hasLeft: false },
         refuseParked: () => undefined,
       },

@@ -29,6 +29,8 @@ export interface ParkedOwner {
   replaceParked(command: Uint8Array): boolean;
   /** The command waited too long, or too many commands wait: reply with this error, or with a null. */
   refuseParked(error: string | undefined): void;
+  /** Sends an error and closes the connection. No further command runs. */
+  fail(error: string): void;
 }
 
 export class ParkedCommand implements Parked {
@@ -83,7 +85,7 @@ export class ParkedCommand implements Parked {
 
   wake(): void {
     this.#wokenMs = this.#context.clock.monotonicMs();
-    if (this.#isOutdated) this.giveUp();
+    if (this.#isOutdated) this.#owner.fail(parkErrors[this.#reason]);
     else this.#context.time.runWoken(this.#sinceMs, () => this.#owner.retryParked());
   }
 
@@ -91,7 +93,10 @@ export class ParkedCommand implements Parked {
   get #isOutdated(): boolean {
     if (this.#reason !== ParkReason.NotServing || !this.#owner.client.hasLeft) return false;
     if (this.#wokenMs - this.#sinceMs <= serverLimits.abandonedWriteMs) return false;
-    return rowOfCommand(this.#owner.parkedCommand)?.flags.includes('readonly') !== true;
+    const { parkedCommand, heldBytes } = this.#owner;
+    // Writes can follow a read.
+    if (heldBytes > parkedCommand.length) return true;
+    return rowOfCommand(parkedCommand)?.flags.includes('readonly') !== true;
   }
 
   /** An error only helps the client if another node can do better. Slow disks and busy hosts are no such case. */
