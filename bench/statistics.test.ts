@@ -45,6 +45,6 @@ describe('statistics', () => {
     expect(() => median([])).to.throw('no values');
     expect(() => spread([1, Number.NaN])).to.throw('not all of these are numbers');
     expect(() => ratios([1, 2], [1])).to.throw('2 rounds cannot be paired with 1');
-    expect(() => ratios([1], [0])).to.throw('not all of these are numbers');
+    expect(() => ratios([1], [0])).to.throw('raise --seconds');
   });
 });

@@ -27,6 +27,9 @@ export function ratios(values: readonly number[], bases: readonly number[]): Spr
   if (values.length !== bases.length) {
     throw new RangeError(`${values.length} rounds cannot be paired with ${bases.length}`);
   }
+  if (bases.includes(0)) {
+    throw new RangeError('a round was too short to measure anything: raise --seconds');
+  }
   return spread(values.map((value, round) => value / (bases[round] ?? Number.NaN)));
 }
 
