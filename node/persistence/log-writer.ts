@@ -32,7 +32,7 @@ export interface LogWriterOptions {
   readonly fileBytes: number;
   /** `whenWritten` waits for the sync, which follows each write at once. */
   readonly syncsAlways: boolean;
-  /** The log is synced up to this position. `sinceMs`: when the sync began. */
+  /** The log is synced up to this position. It has all frames that were added before `sinceMs`. */
   readonly onSynced: (position: number, sinceMs: number) => void;
   /** The disk stores nothing now, and the reason. Undefined: it works again. */
   readonly onDiskChange: (problem: string | undefined) => void;
@@ -44,6 +44,8 @@ export interface LogWriterOptions {
 interface Block {
   readonly bytes: Buffer;
   used: number;
+  /** When its first frame was added. */
+  readonly addedMs: number;
   /** When its first frame was added, and the disk had time for all earlier bytes. */
   readonly sinceMs: number;
 }
@@ -200,8 +202,9 @@ export class LogWriter {
     const spare = bytes <= limits.bufferBytes ? this.#spare : undefined;
     if (spare !== undefined) this.#spare = undefined;
     const buffer = spare ?? Buffer.allocUnsafe(Math.max(bytes, limits.bufferBytes));
-    const sinceMs = this.#options.scheduler.nowMs() + timeForBytesMs(this.waitingBytes);
-    const block = { bytes: buffer, used: 0, sinceMs };
+    const addedMs = this.#options.scheduler.nowMs();
+    const sinceMs = addedMs + timeForBytesMs(this.waitingBytes);
+    const block = { bytes: buffer, used: 0, addedMs, sinceMs };
     this.#blocks.push(block);
     return block;
   }
@@ -293,6 +296,8 @@ export class LogWriter {
     this.#health.watch();
     const { disk, folder, onSynced, onFailure } = this.#options;
     const position = this.#written;
+    // Followers acknowledge entries before they are written, and this sync lacks those.
+    const coveredMs = this.#blocks[0]?.addedMs ?? sinceMs;
     const full = [...this.#full];
     const current = this.#file?.opened;
     try {
@@ -320,7 +325,7 @@ export class LogWriter {
     const urgent = this.#urgent;
     this.#urgent = urgent.filter((one) => one.position > position);
     for (const one of urgent) if (one.position <= position) one.task();
-    onSynced(position, sinceMs);
+    onSynced(position, coveredMs);
     if (this.#written > position) this.#scheduleSync();
   }
 }

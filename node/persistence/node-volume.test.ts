@@ -288,6 +288,23 @@ describe('NodeVolume', () => {
     expect(unsynced.slice(2)).to.deep.equal([undefined]);
   });
 
+  it('does not report an entry as synced that was still being written when the sync began', async () => {
+    const disk = new FakeDisk();
+    const { volume, scheduler, unsynced } = await openVolume(disk);
+    await scheduler.advance(1000);
+    volume.beginCopy(0, firstName, start);
+    await written(volume);
+    await scheduler.advance(50);
+    const hanging = Promise.withResolvers<void>();
+    disk.fault = (call) => (call === 'write' ? hanging.promise : undefined);
+    volume.storeEntry(0, entryOf(1, 'text'), 0);
+    await scheduler.advance(limits.syncMs);
+    expect(unsynced).to.deep.equal([1000, 1050]);
+    hanging.resolve();
+    await scheduler.advance(limits.syncMs * 4);
+    expect(unsynced.at(-1)).to.equal(undefined);
+  });
+
   it('ends the process after a failed sync, and does not repeat it', async () => {
     const disk = new FakeDisk();
     const { scheduler, failures } = await writeEntries(disk, 1);

@@ -268,7 +268,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     // Without a later frame, nothing would show that the last frames were synced.
     if (this.#isQuiet) return;
     if (this.#log.end > synced) {
-      // Writes that were confirmed before the sync began are in it.
+      // Writes that were confirmed before `sinceMs` are in the sync.
       this.#options.onUnsynced?.(Math.max(sinceMs, this.#busySinceMs));
       return;
     }
