@@ -96,7 +96,8 @@ export const dashboardRows: readonly Row[] = [
       },
       {
         title: 'Errors',
-        description: 'Commands with an error, commands refused with BUSY, and aborted scripts.',
+        description:
+          'Commands with an error, commands refused with BUSY, requests that a node gave up, and aborted scripts.',
         unit: 'ops',
         queries: [
           {
@@ -105,6 +106,7 @@ export const dashboardRows: readonly Row[] = [
             legend: '{{command}}',
           },
           { expression: rate('rdb_overloads_total', 'pod'), legend: 'BUSY {{pod}}' },
+          { expression: rate('rdb_failed_requests_total', 'pod'), legend: 'given up {{pod}}' },
           {
             expression: rate('rdb_aborted_scripts_total', 'reason'),
             legend: 'aborted scripts: {{reason}}',

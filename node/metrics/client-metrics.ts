@@ -98,6 +98,10 @@ export const clientMetrics: readonly MetricDefinition[] = [
     name: 'rdb_repeated_requests_total',
     help: 'Attempts of such requests that must be repeated, because the shard had no leader or the node had no room for the replies.',
   }),
+  threadCounter('failedRequests', {
+    name: 'rdb_failed_requests_total',
+    help: 'Requests on the port any that this node gave up, for example without a leader. rdb_commands_total lacks these errors. Reads of a pipeline can count again one by one.',
+  }),
   threadGauge('forwardingRoomBytes', {
     name: 'rdb_forwarding_room_bytes',
     help: 'Used bytes of the room and the reserve for commands that wait for their replies on the port any. An excess does not count. They are a part of the kind input of rdb_memory_bytes.',

@@ -110,6 +110,19 @@ describe('metrics', () => {
     expect(body).to.contain('rdb_aborted_scripts_total{reason="memory"} 2\n');
   });
 
+  it('count a request that finds no leader, but not an error of a leader', async () => {
+    await using served = await serveAny(2);
+    const [node] = served.nodes as [Served];
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    await client.expect(['SET', 'a', '1', 'NOSUCH'], '-ERR syntax error\r\n');
+    expect(await readGauge(node, 'rdb_failed_requests_total')).to.equal(0);
+    served.lead(0, undefined);
+    // `{06S}` has the slot 0. The write of a client that has left fails at once.
+    client.command('SET', '{06S}a', '1').socket.end();
+    expect(await client.rest()).to.match(/^-CLUSTERDOWN /);
+    expect(await readGauge(node, 'rdb_failed_requests_total')).to.equal(1);
+  });
+
   it('count a connection while it waits for elements', async () => {
     await using served = await serveResp();
     await using worker = await RawClient.connect(served.port);

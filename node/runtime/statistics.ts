@@ -40,6 +40,7 @@ export const counterNames = [
   'grpcConnections',
   'forwardedRequests',
   'repeatedRequests',
+  'failedRequests',
   'forwardedReplyBytes',
   'forwardingRoomBytes',
   /** Messages of publish/subscribe that were given to threads, and those that their clients have. */

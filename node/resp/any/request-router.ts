@@ -359,6 +359,7 @@ export class RequestRouter implements Forwarding {
 
   #fail(routed: RoutedRequest, error: Buffer): void {
     const { count, writes } = routed.request;
+    this.#options.statistics.add('failedRequests', 1);
     // Reads can be for several shards, and the others may have a leader.
     routed.isFinal = writes;
     this.#end(routed, Buffer.concat(Array(count).fill(error)));
