@@ -1,6 +1,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
@@ -87,16 +88,10 @@ describe('pods that share a host', () => {
   it('are tried once each, and again after a day', async () => {
     await drainLastHost();
     world.kubernetes.fullHosts.add('host-2');
-    const halfHours = async (count: number) => {
-      for (let each = 0; each < count; each++) {
-        await world.settle();
-        world.offsetMs += limits.podSpreadMs;
-      }
-    };
-    await halfHours(20);
+    await settleOften(20, limits.podSpreadMs);
     expect(deleted).to.deep.equal(['demo-2', 'demo-0']);
     world.restartOperator();
-    await halfHours(40);
+    await settleOften(40, limits.podSpreadMs);
     expect(deleted.slice(2)).to.deep.equal(['demo-2', 'demo-0']);
   });
 
@@ -113,6 +108,66 @@ describe('pods that share a host', () => {
     expect(deleted).to.deep.equal(['demo-2', 'demo-0']);
     expect(world.reasonOf('Balanced')).to.equal('HostsShared');
     expect(world.condition('Balanced')?.message).to.match(/Volumes can tie them to host-0$/);
+  });
+
+  /** Each new pod starts on another of these hosts than before, the one with the fewest pods. */
+  function alternateHosts(allowed: readonly string[]): void {
+    const { zones, fullHosts } = world.kubernetes;
+    world.api.objects.onChange(({ resource, before, after }) => {
+      if (resource.kind !== 'Pod' || after !== undefined) return;
+      const oldHost = (before as Pod | undefined)?.spec?.nodeName;
+      for (const host of zones.keys()) {
+        if (allowed.includes(host) && host !== oldHost) fullHosts.delete(host);
+        else fullHosts.add(host);
+      }
+    });
+  }
+
+  async function settleOften(times: number, stepMs: number): Promise<void> {
+    for (let each = 0; each < times; each++) {
+      await world.settle();
+      world.offsetMs += stepMs;
+    }
+  }
+
+  it('are tried once each if they only crowd another host', async () => {
+    await drainLastHost();
+    alternateHosts(['host-0', 'host-1']);
+    await settleOften(12, limits.podSpreadMs);
+    expect(deleted).to.have.members(['demo-0', 'demo-1', 'demo-2']);
+  });
+
+  it('stay for good if volumes tie them to their zone', async () => {
+    await world[Symbol.asyncDispose]();
+    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+    await start({ replicationFactor: 3, persistence });
+    const zone = ['host-0', 'host-1', 'host-2', 'host-3'];
+    for (const host of zone) world.kubernetes.zones.set(host, 'a');
+    world.kubernetes.zones.set('host-4', 'b');
+    alternateHosts(zone);
+    await settleOften(8, limits.podSpreadAgainMs);
+    expect(deleted).to.deep.equal([...new Set(deleted)]).and.not.be.empty;
+    expect(world.reasonOf('Balanced')).to.equal('HostsShared');
+  });
+
+  it('are spread after each of several drains in one day', async () => {
+    for (let drain = 0; drain < 4; drain++) {
+      await drainLastHost();
+      await settleOften(1, limits.podSpreadMs);
+      expect(deleted).to.deep.equal(['demo-2']);
+    }
+  });
+
+  it('stay where they are if their node affinity excludes the free host', async () => {
+    const matchFields = [{ key: 'metadata.name', operator: 'NotIn', values: ['host-2'] }];
+    const required = { nodeSelectorTerms: [{ matchFields }] };
+    const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: required };
+    world.editSpec({ scheduling: { affinity: { nodeAffinity } } });
+    await world.settle();
+    await drainLastHost();
+    await world.settle();
+    expect(deleted).to.deep.equal([]);
+    expect(world.reasonOf('Balanced')).not.to.equal('HostsShared');
   });
 
   it('stay where they are if the free host takes no pods of this cluster', async () => {

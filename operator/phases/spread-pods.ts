@@ -7,38 +7,58 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { stayingNodes } from '../observe-cluster.ts';
-import { findCrowdedPod, isBound } from '../plan/crowded-hosts.ts';
+import { findCrowdedPod } from '../plan/crowded-hosts.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { copiesOf, findUnderReplicated } from '../plan/serving-copies.ts';
-import { readSpreadAttempts, withSpreadAttempts } from '../plan/spread-attempts.ts';
+import {
+  readSpreadAttempts,
+  type SpreadAttempts,
+  withSpreadAttempts,
+} from '../plan/spread-attempts.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
 import { canRecreatePod, recreatePod } from './recreate-pod.ts';
 
 export async function spreadPods(context: Context): Promise<void> {
-  const { findings, observed, tools, nowMs } = context;
+  const { findings, nowMs } = context;
   const crowded = findCrowdedPod(context);
   findings.crowdedPod = crowded;
   const { statefulSet } = findings;
-  if (crowded === undefined || crowded.isBound) return;
-  if (statefulSet === undefined || !isAtRest(context)) return;
+  if (crowded === undefined) return forgetMovedPods(context);
+  if (crowded.isBound || statefulSet === undefined || !isAtRest(context)) return;
   const leftMs = readSpreadAttempts(statefulSet).lastMs + limits.podSpreadMs - nowMs;
   if (leftMs > 0) return requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
   if (!(await confirmSurvival(context, crowded.node.name))) return;
   const { pod, name } = crowded.node;
-  const tried = observed.nodes.filter((node) => node === crowded.node || isBound(node, context));
-  const hosts = new Map(tried.map((node) => [node.name, node.pod?.spec?.nodeName ?? '']));
-  const marked = withSpreadAttempts(statefulSet, { lastMs: nowMs, hosts });
+  const hosts = new Map(crowded.bound).set(name, pod?.spec?.nodeName ?? '');
   // Without this mark, a pod that returns to the same host would be recreated again and again.
-  const written = await tryWrite(context, marked, () =>
-    tools.api.replace(resourceTypes.StatefulSet, marked),
-  );
-  if (written === undefined || pod === undefined) return;
-  findings.statefulSet = written;
+  if (!(await writeAttempts(context, { lastMs: nowMs, hosts })) || pod === undefined) return;
   await recreatePod(context, pod, {
     reason: 'SpreadingNodes',
     message: `Recreating pod ${name}, because ${crowded.from} has more pods of the cluster than ${crowded.to}`,
   });
+}
+
+/** Their attempts have succeeded, so these pods can move again after the next drain. */
+async function forgetMovedPods(context: Context): Promise<void> {
+  const { lastMs, hosts } = readSpreadAttempts(context.findings.statefulSet);
+  const stayed = [...hosts].filter(([node, host]) =>
+    context.observed.nodes.some(({ name, pod }) => name === node && pod?.spec?.nodeName === host),
+  );
+  if (stayed.length === hosts.size || !isAtRest(context)) return;
+  await writeAttempts(context, { lastMs, hosts: new Map(stayed) });
+}
+
+/** Returns false if nothing was written. */
+async function writeAttempts(context: Context, attempts: SpreadAttempts): Promise<boolean> {
+  const { findings, tools } = context;
+  if (findings.statefulSet === undefined) return false;
+  const marked = withSpreadAttempts(findings.statefulSet, attempts);
+  const written = await tryWrite(context, marked, () =>
+    tools.api.replace(resourceTypes.StatefulSet, marked),
+  );
+  if (written !== undefined) findings.statefulSet = written;
+  return written !== undefined;
 }
 
 /** True if a pod can restart without any effect on clients or data. */

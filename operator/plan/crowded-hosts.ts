@@ -8,7 +8,8 @@ import { limits } from '../limits.ts';
 import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { usesVolume } from '../specs/volumes.ts';
-import { readSpreadAttempts } from './spread-attempts.ts';
+import { matchesNodeAffinity } from './node-affinity.ts';
+import { readSpreadAttempts, type SpreadAttempts } from './spread-attempts.ts';
 
 export interface CrowdedPod {
   readonly node: ObservedNode;
@@ -16,7 +17,9 @@ export interface CrowdedPod {
   readonly from: string;
   /** The host or zone that has at least two pods fewer. */
   readonly to: string;
-  /** Kubernetes has started every pod of this host there again, so another restart would not help. */
+  /** The pods that were recreated in vain, with their former hosts. */
+  readonly bound: SpreadAttempts['hosts'];
+  /** These include every pod of this host, so another restart would not help. */
   readonly isBound: boolean;
 }
 
@@ -30,20 +33,28 @@ export function findCrowdedPod(context: Context): CrowdedPod | undefined {
     ? undefined
     : findCrowdedPlace(hosts, countOf, ({ zone }) => zone);
   const found = byHost ?? byZone;
-  const nodes = nodesOf.get(found?.host.name ?? '') ?? [];
-  const node = nodes.findLast((one) => !isBound(one, context));
-  const any = node ?? nodes.at(-1);
-  return found && any && { node: any, from: found.from, to: found.to, isBound: node === undefined };
+  if (found === undefined) return undefined;
+  const bound = findBoundPods(context, found.from);
+  const nodes = nodesOf.get(found.host.name) ?? [];
+  const untried = nodes.findLast(({ name }) => !bound.has(name));
+  const node = untried ?? nodes.at(-1);
+  return node && { node, from: found.from, to: found.to, bound, isBound: untried === undefined };
 }
 
 /**
- * True if the pod was recreated before, and Kubernetes chose the same host. A volume ties a pod to its
- * host for good. Without one, the other hosts may only have had no room.
+ * A volume ties a pod to its host or zone for good. Without one, the other hosts may only have had no room.
+ * A pod can also have changed its host and crowded the next one, so each recent attempt counts.
  */
-export function isBound({ name, pod }: ObservedNode, { findings, nowMs }: Context): boolean {
-  const { lastMs, hosts } = readSpreadAttempts(findings.statefulSet);
-  if (pod === undefined || hosts.get(name) !== pod.spec?.nodeName) return false;
-  return usesVolume(pod.spec as JsonObject | undefined) || nowMs - lastMs < limits.podSpreadAgainMs;
+function findBoundPods(context: Context, crowdedPlace: string): SpreadAttempts['hosts'] {
+  const { lastMs, hosts } = readSpreadAttempts(context.findings.statefulSet);
+  if (context.nowMs - lastMs < limits.podSpreadAgainMs) return hosts;
+  const isInZone = (host = '') => context.hosts.get(host)?.zone === crowdedPlace;
+  const tied = [...hosts].filter(([node, host]) => {
+    const spec = context.observed.nodes.find(({ name }) => name === node)?.pod?.spec;
+    const hasStayed = spec?.nodeName === host || (isInZone(host) && isInZone(spec?.nodeName));
+    return hasStayed && usesVolume(spec as JsonObject | undefined);
+  });
+  return new Map(tied);
 }
 
 function groupByHost({ observed }: Context): ReadonlyMap<string, readonly ObservedNode[]> {
@@ -78,13 +89,15 @@ function findCrowdedPlace(
   return helps ? { from: most.name, to: least.name, host } : undefined;
 }
 
-/** Ignores node affinity and free resources, which only the scheduler of Kubernetes knows. */
-function canRunPods({ labels, taints, isLost, isCordoned }: Host, context: Context): boolean {
-  const { nodeSelector = {} } = context.cluster.spec.scheduling ?? {};
+/** Ignores affinity to other pods and free resources, which only the scheduler of Kubernetes knows. */
+function canRunPods(host: Host, context: Context): boolean {
+  const { labels, taints, isLost, isCordoned } = host;
+  const { nodeSelector = {}, affinity } = context.cluster.spec.scheduling ?? {};
   return (
     !isLost &&
     !isCordoned &&
     Object.entries(nodeSelector).every(([name, value]) => labels[name] === value) &&
+    matchesNodeAffinity(host, affinity) &&
     toleratesTaints(context, taints)
   );
 }
