@@ -8,7 +8,7 @@ export const clientMetrics: readonly MetricDefinition[] = [
     name: 'rdb_commands_total',
     type: 'counter',
     labels: ['command', 'result'],
-    help: 'Commands executed, by name and by result (ok, error).',
+    help: 'Commands executed, by name and by result (ok, error). On the port any, it counts the parts that leaders execute, such as one DBSIZE for each shard.',
     read: readCommands,
   },
   {
