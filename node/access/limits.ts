@@ -11,7 +11,14 @@ export const accessLimits = {
    */
   failuresMax: 20,
   failuresPerSecond: 1,
-  /** Counters of failures, about 200 bytes each. */
+  /** The last wrong passwords of a counter, which don't count again. Fewer: forgotten clients stop the others. */
+  wrongPasswordsKept: 4,
+  /**
+   * From this length, a right password also works above the limit. Those of the operator have it. Shorter: more
+   * passwords that people have chosen can be guessed at full speed.
+   */
+  longPasswordBytes: 32,
+  /** Counters of failures, about 300 bytes each. */
   countersMax: 4096,
   /**
    * How many of them a single address can use. Fewer: a wrong password stops other users of the address more often. More:

@@ -12,6 +12,8 @@ interface Failures {
   count: number;
   /** When `count` was last updated, monotonic milliseconds. */
   atMs: number;
+  /** The first 48 bits of the digests of the last wrong passwords. */
+  guesses: readonly number[];
 }
 
 export class LoginLimiter {
@@ -24,12 +26,16 @@ export class LoginLimiter {
     return failures === undefined || countNow(failures, nowMs) <= accessLimits.failuresMax - 1;
   }
 
-  addFailure(address: string, user: string, nowMs: number): void {
+  /** A repeated password reveals nothing new, so it doesn't count. */
+  addFailure(address: string, user: string, digest: Buffer, nowMs: number): void {
     const key = keyOf(address, user);
     const known = this.#failures.get(key);
+    const guess = digest.readUIntBE(0, 6);
+    if (known?.guesses.includes(guess)) return;
+    const guesses = [...(known?.guesses ?? []), guess].slice(-accessLimits.wrongPasswordsKept);
     this.#failures.delete(key);
     const count = known === undefined ? 1 : countNow(known, nowMs) + 1;
-    this.#failures.set(key, { count, atMs: nowMs });
+    this.#failures.set(key, { count, atMs: nowMs, guesses });
     if (this.#failures.size <= accessLimits.countersMax) return;
     const [oldest] = this.#failures.keys();
     if (oldest !== undefined) this.#failures.delete(oldest);

@@ -88,7 +88,7 @@ describe('users of a node', () => {
       });
       return typeof result === 'string' ? result : 'in';
     };
-    const results = Array.from({ length: 21 }, () => logIn('wrong', 'a', 0));
+    const results = Array.from({ length: 21 }, (_, index) => logIn(`wrong ${index}`, 'a', 0));
     expect(results.slice(0, 20)).to.deep.equal(Array(20).fill('wrong'));
     expect(results[20]).to.equal('too-many');
     expect(logIn('right', 'a', 500)).to.equal('too-many');
@@ -98,11 +98,33 @@ describe('users of a node', () => {
 
   it('limits wrong passwords also if the client tries thousands of other names', () => {
     const directory = new UserDirectory(new UserReader().read(settings, files('right')).table);
+    let count = 0;
     const guess = (name: string) =>
-      directory.logIn({ name, password: Buffer.from('x'), address: 'a', nowMs: 0 });
+      directory.logIn({ name, password: Buffer.from(`${count++}`), address: 'a', nowMs: 0 });
     const guesses = Array.from({ length: 21 }, () => guess('app'));
     expect(guesses[20]).to.equal('too-many');
     for (let index = 0; index < 5000; index++) guess(`other ${index}`);
     expect(guess('app')).to.equal('too-many');
+  });
+});
+
+describe('clients behind one address', () => {
+  /** Returns whether the right password works after these wrong ones. */
+  function canLogInAfter(wrong: (index: number) => string, right: string): boolean {
+    const directory = new UserDirectory(new UserReader().read(settings, files(right)).table);
+    const logIn = (password: string) =>
+      directory.logIn({ name: 'app', password: Buffer.from(password), address: 'a', nowMs: 0 });
+    for (let index = 0; index < 100; index++) expect(logIn(wrong(index))).to.be.a('string');
+    return typeof logIn(right) !== 'string';
+  }
+
+  it('can log in while others repeat old passwords', () => {
+    expect(canLogInAfter((index) => `old ${index % 3}`, 'right')).to.equal(true);
+  });
+
+  it('can log in while somebody guesses, if their password is as long as a generated one', () => {
+    const guess = (index: number) => `${index}`.padEnd(32, 'x');
+    expect(canLogInAfter(guess, 'p'.repeat(32))).to.equal(true);
+    expect(canLogInAfter(guess, 'p'.repeat(31))).to.equal(false);
   });
 });

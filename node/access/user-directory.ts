@@ -1,6 +1,7 @@
 /** The users that a data thread knows. It decides who a client is. */
 import { createSecretKey } from 'node:crypto';
 import { defaultUser, type UserRights } from '@r-db/proto/users.ts';
+import { accessLimits } from './limits.ts';
 import { LoginLimiter } from './login-limiter.ts';
 import { digestPassword, includesDigest } from './passwords.ts';
 import { User } from './user.ts';
@@ -32,7 +33,7 @@ export interface Login {
   readonly isRepeated?: boolean;
 }
 
-/** Why a login failed. `too-many`: the password was not checked. */
+/** Why a login failed. `too-many`: the address is above its limit of wrong passwords. */
 export type LoginFailure = 'wrong' | 'too-many';
 
 export class UserDirectory {
@@ -102,13 +103,15 @@ export class UserDirectory {
       return name === defaultUser || this.#find(name) !== undefined ? this.guest : 'wrong';
     }
     const mayTry = isRepeated === true || this.#limiter.mayTry(address, name, nowMs);
-    if (!mayTry) return 'too-many';
+    // Behind a load balancer or a mesh, all clients have one address, and a stranger could lock them out.
+    if (!mayTry && password.length < accessLimits.longPasswordBytes) return 'too-many';
     const digest = digestPassword(this.#key, password);
     const user = this.#users.get(name);
     if (includesDigest(this.#find(name)?.digests ?? [digest], digest) && user !== undefined) {
       return user;
     }
-    this.#limiter.addFailure(address, name, nowMs);
+    if (!mayTry) return 'too-many';
+    this.#limiter.addFailure(address, name, digest, nowMs);
     return 'wrong';
   }
 

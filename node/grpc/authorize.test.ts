@@ -232,8 +232,9 @@ describe('users of gRPC', () => {
       expect(await run('team:word', 'team:1')).to.equal('ok');
       // With this time, the limit lasts until the end of the test.
       const nowMs = performance.now() + 3_600_000;
-      const guess = { name: 'team', password: Buffer.from('x'), address: '127.0.0.1', nowMs };
-      while (directory.logIn(guess) !== 'too-many');
+      const guess = { name: 'team', address: '127.0.0.1', nowMs };
+      let count = 0;
+      while (directory.logIn({ ...guess, password: Buffer.from(`${count++}`) }) !== 'too-many');
       const [headers] = await once(request('/rdb.v1.KeyValue/Get', 'team:word'), 'response');
       expect(headers['grpc-message']).to.match(/^too%20many%20wrong%20passwords/);
       expect(await run('team:word', 'team:1')).to.equal('ok');
