@@ -78,6 +78,18 @@ describe('a write that waits at a new leader', () => {
     });
   }
 
+  it('takes the rest of its pipeline with it if its patience ends', async () => {
+    await using served = await serveAny(1, { settings: { promiseMilliseconds: 200 }, shards: 2 });
+    const { port, engine } = served.nodes[0] ?? expect.fail('no node');
+    const serving = engine.serving(0);
+    if (serving.role !== 'leader') expect.fail('no leader');
+    engine.publish(0, { ...serving, writable: false, readUntilMs: 0 });
+    await using client = await RawClient.connect(port);
+    // The first key is in shard 0, and the second one in shard 1.
+    client.socket.end('SET b old\r\nSET a old\r\n');
+    expect(await client.rest()).to.equal('-CLUSTERDOWN Hash slot not served\r\n');
+  });
+
   for (const [way, name] of ways.entries()) {
     it(`differs from a read, which still gets its reply through ${name}`, async () => {
       expect(await readAfterWait(way, [['EXISTS', 'k']], true)).to.equal(':0\r\n$-1');

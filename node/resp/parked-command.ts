@@ -85,14 +85,15 @@ export class ParkedCommand implements Parked {
 
   wake(): void {
     this.#wokenMs = this.#context.clock.monotonicMs();
-    if (this.#isOutdated) this.#owner.fail(parkErrors[this.#reason]);
+    if (this.#isOutdated) this.giveUp();
     else this.#context.time.runWoken(this.#sinceMs, () => this.#owner.retryParked());
   }
 
   /** The client has given up while the shard did not serve, and may have sent a newer write. */
   get #isOutdated(): boolean {
     if (this.#reason !== ParkReason.NotServing || !this.#owner.client.hasLeft) return false;
-    if (this.#wokenMs - this.#sinceMs <= serverLimits.abandonedWriteMs) return false;
+    const waitedMs = this.#context.clock.monotonicMs() - this.#sinceMs;
+    if (waitedMs <= serverLimits.abandonedWriteMs) return false;
     const { parkedCommand, heldBytes } = this.#owner;
     // Writes can follow a read.
     if (heldBytes > parkedCommand.length) return true;
@@ -126,7 +127,8 @@ export class ParkedCommand implements Parked {
 
   giveUp(): void {
     const { engine, totals } = this.#context;
-    const error = storageError(totals, engine.serving(this.#shard));
-    this.#owner.refuseParked(error ?? parkErrors[this.#reason]);
+    const error = storageError(totals, engine.serving(this.#shard)) ?? parkErrors[this.#reason];
+    if (this.#isOutdated) this.#owner.fail(error);
+    else this.#owner.refuseParked(error);
   }
 }
