@@ -137,18 +137,21 @@ describe('pods that share a host', () => {
     expect(deleted).to.have.members(['demo-0', 'demo-1', 'demo-2']);
   });
 
-  it('stay for good if volumes tie them to their zone', async () => {
-    await world[Symbol.asyncDispose]();
-    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
-    await start({ replicationFactor: 3, persistence });
-    const zone = ['host-0', 'host-1', 'host-2', 'host-3'];
-    for (const host of zone) world.kubernetes.zones.set(host, 'a');
-    world.kubernetes.zones.set('host-4', 'b');
-    alternateHosts(zone);
-    await settleOften(8, limits.podSpreadAgainMs);
-    expect(deleted).to.deep.equal([...new Set(deleted)]).and.not.be.empty;
-    expect(world.reasonOf('Balanced')).to.equal('HostsShared');
-  });
+  for (const count of [2, 4]) {
+    it(`stay for good if volumes tie them to a zone with ${count} hosts`, async () => {
+      await world[Symbol.asyncDispose]();
+      const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+      await start({ replicationFactor: 3, persistence });
+      if (count === 2) await drainLastHost();
+      const zone = ['host-0', 'host-1', 'host-2', 'host-3'].slice(0, count);
+      for (const host of zone) world.kubernetes.zones.set(host, 'a');
+      world.kubernetes.zones.set(`host-${count}`, 'b');
+      alternateHosts(zone);
+      await settleOften(8, limits.podSpreadAgainMs);
+      expect(deleted).to.deep.equal([...new Set(deleted)]).and.not.be.empty;
+      expect(world.reasonOf('Balanced')).to.equal('HostsShared');
+    });
+  }
 
   it('are spread after each of several drains in one day', async () => {
     for (let drain = 0; drain < 4; drain++) {

@@ -34,7 +34,7 @@ export function findCrowdedPod(context: Context): CrowdedPod | undefined {
     : findCrowdedPlace(hosts, countOf, ({ zone }) => zone);
   const found = byHost ?? byZone;
   if (found === undefined) return undefined;
-  const bound = findBoundPods(context, found.from);
+  const bound = findBoundPods(context, found.target);
   const nodes = nodesOf.get(found.host.name) ?? [];
   const untried = nodes.findLast(({ name }) => !bound.has(name));
   const node = untried ?? nodes.at(-1);
@@ -45,13 +45,14 @@ export function findCrowdedPod(context: Context): CrowdedPod | undefined {
  * A volume ties a pod to its host or zone for good. Without one, the other hosts may only have had no room.
  * A pod can also have changed its host and crowded the next one, so each recent attempt counts.
  */
-function findBoundPods(context: Context, crowdedPlace: string): SpreadAttempts['hosts'] {
+function findBoundPods(context: Context, target: Host): SpreadAttempts['hosts'] {
   const { lastMs, hosts } = readSpreadAttempts(context.findings.statefulSet);
   if (context.nowMs - lastMs < limits.podSpreadAgainMs) return hosts;
-  const isInZone = (host = '') => context.hosts.get(host)?.zone === crowdedPlace;
+  const zoneOf = (host = '') => context.hosts.get(host)?.zone;
   const tied = [...hosts].filter(([node, host]) => {
     const spec = context.observed.nodes.find(({ name }) => name === node)?.pod?.spec;
-    const hasStayed = spec?.nodeName === host || (isInZone(host) && isInZone(spec?.nodeName));
+    const zone = zoneOf(spec?.nodeName);
+    const hasStayed = spec?.nodeName === host || (zone === zoneOf(host) && zone !== target.zone);
     return hasStayed && usesVolume(spec as JsonObject | undefined);
   });
   return new Map(tied);
@@ -66,6 +67,8 @@ interface CrowdedPlace {
   readonly to: string;
   /** The host with the most pods in the crowded place. */
   readonly host: Host;
+  /** The host with the fewest pods in the other place. */
+  readonly target: Host;
 }
 
 /** Compares the places with the most and the fewest pods: single hosts, or the hosts of a zone. */
@@ -86,7 +89,7 @@ function findCrowdedPlace(
   }
   // A move to a host with as many pods would only crowd that host.
   const helps = most.count - least.count >= 2 && countOf(target) < countOf(host);
-  return helps ? { from: most.name, to: least.name, host } : undefined;
+  return helps ? { from: most.name, to: least.name, host, target } : undefined;
 }
 
 /** Ignores affinity to other pods and free resources, which only the scheduler of Kubernetes knows. */

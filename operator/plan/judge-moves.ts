@@ -22,7 +22,7 @@ export function judgeBalanced(context: Context): NewCondition {
   if (crowdedPod !== undefined) {
     const { node, from, to, isBound } = crowdedPod;
     const text = `${node.name} and another pod are on ${from}, while ${to} has fewer: if ${from} fails, shards can lose several copies`;
-    const stays = `. Kubernetes started these pods there again. Volumes can tie them to ${from}`;
+    const stays = `. Recreating these pods has not helped. Volumes can tie them to ${from}`;
     return newCondition('Balanced', 'HostsShared', isBound ? text + stays : text);
   }
   const misplaced = [...context.observed.shards.values()].filter(
