@@ -24,7 +24,7 @@ describe('many long replies at the same time', function () {
   let served: AnyNodes;
   let client: RawClient;
   let leader: RequestRouter;
-  /** How often the leader has copied a long value. */
+  /** How often the leader has read a long value. */
   let copies: number;
 
   beforeEach(async () => {
@@ -105,6 +105,31 @@ describe('many long replies at the same time', function () {
       expect(copies).to.be.at.most(40);
     });
   }
+
+  it('are only copied for clients of the leader when they have room', async () => {
+    const { engine } = leader.services;
+    const view = engine.view.bind(engine);
+    let views = 0;
+    engine.view = (address, length) => {
+      if (length === valueBytes) views++;
+      return view(address, length);
+    };
+    const read = { firstSlot: 0, lastSlot: 0, protocol: 2, database: 0, count: 1 } as const;
+    const lengths: number[] = [];
+    for (let left = 20; left > 0; left--) {
+      leader.send({
+        ...{ ...read, commands: encodeAll('GET a'), writes: false, isGone: false },
+        onReplies: ({ length }) => void lengths.push(length),
+      });
+    }
+    await until(() => copies >= 20);
+    for (let index = 0; index < 20; index++) {
+      await until(() => lengths.length > index);
+      leader.release(lengths[index] ?? 0);
+    }
+    expect(Math.min(...lengths)).to.be.above(valueBytes);
+    expect(views).to.equal(20);
+  });
 
   it('are not made for a node that takes no answers, also if the requests have waited', async () => {
     pauseBeforeEachCall();

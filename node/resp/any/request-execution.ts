@@ -356,12 +356,13 @@ export class RequestExecution implements Parked, Holder {
   /** Returns an error if the last reply can't get its long value, or can't continue. */
   #checkGrowth(valueBytes: number, continues: boolean): Buffer | undefined {
     if (valueBytes === 0 && !continues) return undefined;
-    const { context, request } = this.#options;
+    const { context, request, requester } = this.#options;
     const bytesMax = forwardingLimits.collectedReplyBytesMax;
     const bytes = this.#replyBytes + valueBytes;
     // A long value can be a whole reply, such as that of HMGET.
     const valueBytesMax = Math.max(bytesMax, context.engine.arena.options.valueBytesMax);
     if (valueBytes > valueBytesMax || (continues && bytes > bytesMax)) return repliesTooLong;
+    if (valueBytes > 0 && requester.refusesReplies?.(bytes)) return repliesLost;
     const growth = { bytes, missingBytes: valueBytes, isRead: request.id === undefined };
     return context.spare.canGrow(growth) ? undefined : repliesLost;
   }

@@ -234,9 +234,12 @@ export class RequestRouter implements Forwarding {
       case 'no-memory':
         this.#fail(routed, routed.qualifyRefusal(outOfMemory));
         return;
-      case 'no-room':
-        this.#awaitRoom(routed, Math.max(routed.replyBytes, spareLimits.borrowingReplyBytes));
+      case 'no-room': {
+        const bytes = routed.refusedBytes || spareLimits.borrowingReplyBytes;
+        routed.refusedBytes = 0;
+        this.#awaitRoom(routed, Math.max(routed.replyBytes, bytes));
         return;
+      }
       case 'fault':
         this.#fail(routed, mayCrash);
         return;
@@ -257,18 +260,27 @@ export class RequestRouter implements Forwarding {
   }
 
   #acceptReplies(routed: RoutedRequest, replies: Uint8Array): void {
-    const { collectedBytes = 0, writes } = routed.request;
-    const { shortReplyBytes, collectedReplyBytesMax } = forwardingLimits;
-    const bytesMax = Math.max(collectedReplyBytesMax, this.#options.replyBytesMax);
-    if (replies.length <= shortReplyBytes) this.#end(routed, replies);
-    else if (collectedBytes > bytesMax) this.#fail(routed, repliesTooLong);
-    else if (this.#room.hasRoom(replies.length, routed.request)) {
+    const { request } = routed;
+    if (replies.length <= forwardingLimits.shortReplyBytes) this.#end(routed, replies);
+    else if (this.#hasCollectedTooMuch(request)) this.#fail(routed, repliesTooLong);
+    else if (this.mustAwaitRoom(request, replies.length)) {
+      if (request.writes) routed.kept = this.#kept.keepReplies(replies);
+      this.#awaitRoom(routed, replies.length);
+    } else {
       if (routed.replyBytes > 0) this.#room.advancedMs = this.services.clock.monotonicMs();
       this.#end(routed, replies);
-    } else {
-      if (writes) routed.kept = this.#kept.keepReplies(replies);
-      this.#awaitRoom(routed, replies.length);
     }
+  }
+
+  /** Whether replies of this length can only be accepted later. */
+  mustAwaitRoom(request: ClientRequest, bytes: number): boolean {
+    const needsRoom = bytes > forwardingLimits.shortReplyBytes;
+    return needsRoom && !this.#hasCollectedTooMuch(request) && !this.#room.hasRoom(bytes, request);
+  }
+
+  #hasCollectedTooMuch({ collectedBytes = 0 }: ClientRequest): boolean {
+    const { replyBytesMax } = this.#options;
+    return collectedBytes > Math.max(forwardingLimits.collectedReplyBytesMax, replyBytesMax);
   }
 
   #awaitRoom(routed: RoutedRequest, replyBytes: number): void {

@@ -49,7 +49,9 @@ export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
   cancelledNumber = 0;
   /** Length of replies that had no room. Requesting them again without room would only keep the leader busy. */
   replyBytes = 0;
-  /** These replies, if the request writes. Then it isn't sent again. */
+  /** The length at which `refusesReplies` has ended the current attempt; 0: it has not. */
+  refusedBytes = 0;
+  /** Replies without room, if the request writes. Then it isn't sent again. */
   kept: Uint8Array | undefined;
   /** The first node whose connection ended before its answer. */
   lostAt: string | undefined;
@@ -158,6 +160,12 @@ export class RoutedRequest implements Attempts, ForwardedRequest, Requester {
   /** The same for an error of the router. */
   qualifyRefusal(refusal: Buffer): Buffer {
     return this.#canTakeEffect ? this.unknownOutcome : refusal;
+  }
+
+  refusesReplies(bytes: number): boolean {
+    if (!this.isRead || !this.#router.mustAwaitRoom(this.request, bytes)) return false;
+    this.refusedBytes = bytes;
+    return true;
   }
 
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void {
