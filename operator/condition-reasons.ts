@@ -348,7 +348,8 @@ export const reasons = {
   Restored: {
     RestoreComplete: {
       status: true,
-      meaning: 'The cluster has all keys of the backup.',
+      meaning:
+        'All keys of the backup were written. If the cluster is a cache, it can have evicted some of them.',
       action: nothing,
     },
     Restoring: {

@@ -30,7 +30,7 @@ export const events = {
     'Clients outside of Kubernetes can connect. The message has the address.',
   ExternalAddressMissing:
     'There has been no address for clients outside of Kubernetes for minutes.',
-  Restored: 'The cluster has all keys of the backup in `spec.restoreFrom`.',
+  Restored: 'All keys of the backup in `spec.restoreFrom` were written.',
   RestoreFailed: 'The cluster lacks keys of the backup in `spec.restoreFrom`.',
   RestoreCancelled: 'Somebody has removed `spec.restoreFrom` before the restore had ended.',
   NotEnoughRoom: 'The wanted nodes can not hold the data, so the operator does not move it.',
