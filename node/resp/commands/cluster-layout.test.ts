@@ -49,10 +49,17 @@ describe('layout of the cluster', () => {
     ]);
   });
 
-  it('leaves out slots without a leader, and leaders without a known address', () => {
-    const topology = topologyOf(['a-0', undefined, 'a-2', 'a-0']);
-    expect(ledRanges(topology).map((range) => range.firstSlot)).to.deep.equal([0, 12_288]);
-    expect(slotsLed(topology)).to.equal(3 * 4096);
+  it('gives slots without a reachable leader to another node, and prefers an assigned one', () => {
+    const topology = topologyOf(['a-1', undefined, 'a-2', undefined]);
+    const shards = topology.shards.map((one) =>
+      one.shard === 3 ? { ...one, assigned: ['a-2', 'a-1', 'a-0'] } : one,
+    );
+    const nodes = nodesWithSlots({ ...topology, shards });
+    expect(nodes.map(({ node, slots }) => `${node.name} ${slots.join(' ')}`)).to.deep.equal([
+      'a-0 4096,12287',
+      'a-1 0,4095 12288,16383',
+    ]);
+    expect(slotsLed(topology)).to.equal(2 * 4096);
   });
 
   it('lists the slots of every reachable node', () => {

@@ -14,21 +14,21 @@ export interface NodeSlots {
 }
 
 /**
- * Ranges of slots with the same leader, in order. Slots without a leader are left out.
+ * Ranges of slots with the same leader, in order. Slots without a leader get a substitute, which refuses
+ * their commands and later redirects them. Lettuce and node-redis would never learn slots that are missing.
  *
- * Followers are left out too. Every node follows some shards and leads others, and in Redis a node
+ * Followers are left out. Every node follows some shards and leads others, and in Redis a node
  * is either a master or a replica. Clients that see a node in both roles keep only one of them:
  * they then skip the node when they scan, or send reads to a node that redirects them.
  */
 export function ledRanges(topology: Topology): LedRange[] {
-  const byName = new Map(topology.nodes.map((node) => [node.name, node]));
+  const reachable = topology.nodes.filter(({ addresses }) => addresses !== undefined);
+  const byName = new Map(reachable.map((node) => [node.name, node]));
   const ranges: LedRange[] = [];
   const shards = topology.shards.toSorted((a, b) => a.firstSlot - b.firstSlot);
-  for (const { leader: name, firstSlot, lastSlot } of shards) {
-    const leader = name === undefined ? undefined : byName.get(name);
-    if (leader?.addresses === undefined) {
-      continue;
-    }
+  for (const { leader: name = '', assigned, firstSlot, lastSlot } of shards) {
+    const [leader = reachable[0]] = [name, ...assigned].flatMap((one) => byName.get(one) ?? []);
+    if (leader === undefined) return [];
     const last = ranges.at(-1);
     if (last?.leader === leader && last.lastSlot + 1 === firstSlot) {
       ranges[ranges.length - 1] = { ...last, lastSlot };

@@ -91,7 +91,7 @@ describe('CLUSTER', () => {
       ]);
     }));
 
-  it('reports shards without a leader', () =>
+  it('reports shards without a leader, but never lists only a part of the slots', () =>
     withClient(async (client, { topology, port }) => {
       const whole = ownTopology(4, { host: '127.0.0.1', port }, 2);
       const shards = whole.shards.map((shard) =>
@@ -101,10 +101,9 @@ describe('CLUSTER', () => {
       const info = await runCommand(client, 'CLUSTER', 'INFO');
       expect(info).to.contain('cluster_state:fail\r\ncluster_slots_assigned:12288\r\n');
       const slots = (await runCommand(client, 'CLUSTER', 'SLOTS')) as unknown[][];
-      expect(slots.map(([first, last]) => [first, last])).to.deep.equal([
-        [0, 4095],
-        [8192, 16_383],
-      ]);
+      expect(slots.map(([first, last]) => [first, last])).to.deep.equal([[0, 16_383]]);
+      topology.set({ ...whole, version: 3, nodes: [] });
+      expect(await client.command('CLUSTER', 'SLOTS').line()).to.match(/^-CLUSTERDOWN /);
     }));
 
   it('counts and lists the keys of a slot', () =>

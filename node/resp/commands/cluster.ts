@@ -309,7 +309,11 @@ function refuseInOtherDatabase({ connection, reply }: Call): boolean {
 }
 
 function offerRouting(call: Call, write: (topology: Topology) => void): void {
-  if (!refuseInOtherDatabase(call)) withTopology(call, write);
+  if (refuseInOtherDatabase(call)) return;
+  withTopology(call, (topology) => {
+    if (topology.nodes.some(({ addresses }) => addresses !== undefined)) write(topology);
+    else call.reply.error('CLUSTERDOWN no node has published its address yet');
+  });
 }
 
 export const cluster = container('CLUSTER', [
