@@ -15,6 +15,7 @@ import { limits } from '../limits.ts';
 import { eachBounded } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { isNewCluster } from '../plan/current-assignments.ts';
+import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
 import { fetchReplicasOf } from '../query-node.ts';
@@ -119,6 +120,7 @@ function planShard(
   const { totalLoss } = resolved;
   const recovery = planRecovery({
     ...{ content, copies, silentMs, totalLoss },
+    failingDisks: context.figures && nodesWithFailingDisks(context.figures),
     isAccepted: acceptance.shards.has(loss.shard),
     // The wait also begins again after a fault that has forced `Hold`.
     waitedMs: measureMs('volumes', `${totalLoss} lacks ${unreadVolumes({ content, copies })}`),

@@ -51,6 +51,22 @@ describe('the plan of a recovery', () => {
     expect(plan([short, long], { content: worse })).to.include({ copy: long });
   });
 
+  it('leaves a copy on a failing disk for an equal one, but not for a worse one', () => {
+    const equal = copy('demo-1', 4, 20);
+    const recovering = { ...content, recoverFrom: long.member };
+    const failing = { content: recovering, failingDisks: ['demo-0'] };
+    expect(plan([long, equal], failing)).to.include({ kind: 'recover', copy: equal });
+    expect(plan([long, short], failing)).to.include({ kind: 'recover', copy: long });
+  });
+
+  it('needs no second acceptance if a better copy than the accepted one appears', () => {
+    const accepted = { ...content, inSync: [outside.member], recoverFrom: short.member };
+    for (const totalLoss of ['Hold', 'Reset'] as const) {
+      const recovery = plan([short, long, 'demo-2'], { content: accepted, totalLoss });
+      expect(recovery).to.include({ kind: 'recover', copy: long });
+    }
+  });
+
   it('takes the copy of the preferred leader if no other one is better', () => {
     const preferred = copy('demo-1', 4, 20);
     expect(plan([long, preferred])).to.include({ copy: preferred });

@@ -23,6 +23,8 @@ export interface RecoveryInput {
   readonly copies: ReadonlyMap<string, readonly StoredCopyName[]>;
   /** For how many milliseconds each other node has not reported its volume since the loss. */
   readonly silentMs?: ReadonlyMap<string, number>;
+  /** Nodes whose disks store nothing, so that they can't begin a generation. */
+  readonly failingDisks?: readonly string[] | undefined;
   readonly totalLoss: TotalLoss;
   /** A person has accepted the loss of this shard. */
   readonly isAccepted: boolean;
@@ -88,8 +90,8 @@ export function planRecovery(input: RecoveryInput): Recovery {
       : { kind: 'hold', copy, missing };
   }
   const isCertain = best !== undefined && missing.length === 0;
-  // The Lease already names the copy. A person has accepted that, or it was certain then.
-  const isChosen = sameMember(content.recoverFrom, copy.member);
+  // The Lease already names this copy or one that is no better. A person has accepted that, or it was certain then.
+  const isChosen = names.some(({ member }) => sameMember(content.recoverFrom, member));
   if (isCertain || isAccepted || isChosen) return { kind: 'recover', copy, missing };
   if (totalLoss === 'Hold') return { kind: 'hold', copy, missing };
   return best === undefined && !isOutdated ? { kind: 'lost' } : { kind: 'recover', copy, missing };
@@ -98,13 +100,16 @@ export function planRecovery(input: RecoveryInput): Recovery {
 /**
  * This order decides among equal copies, which are usual. The chosen copy comes first, because each new
  * choice begins the loading again. The preferred leader comes next, so that all nodes share the work.
+ * Copies on failing disks follow all others.
  */
-function sortByPreference({ content, copies }: RecoveryInput): StoredCopyName[] {
+function sortByPreference({ content, copies, failingDisks }: RecoveryInput): StoredCopyName[] {
   const rankOf = ({ member }: StoredCopyName): number => {
     if (sameMember(content.recoverFrom, member)) return 0;
     return member.node === content.assignment[0] ? 1 : 2;
   };
-  return [...copies.values()].flat().sort((left, right) => rankOf(left) - rankOf(right));
+  const isFailing = ({ member }: StoredCopyName) => failingDisks?.includes(member.node) === true;
+  const names = [...copies.values()].flat().sort((left, right) => rankOf(left) - rankOf(right));
+  return [...names.filter((name) => !isFailing(name)), ...names.filter(isFailing)];
 }
 
 /** Returns the nodes of members that have not read their volumes since the loss. */
