@@ -1,5 +1,5 @@
 /** Provides volumes for the nodes of a cluster. Kubernetes has no provisioner of its own. */
-import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ownCluster } from './environment.ts';
 import type { FaultCluster } from './fault-scenario.ts';
@@ -93,6 +93,14 @@ export function emptyVolume({ name }: FaultCluster, ordinal: number): void {
   for (const entry of readdirSync(folder)) {
     rmSync(join(folder, entry), { recursive: true, force: true });
   }
+}
+
+/** Until the disposal, the node can't begin a file of its log. After a restart, it stores nothing, as on a full disk. */
+export function blockVolume({ name }: FaultCluster, ordinal: number): Disposable {
+  const folder = join(volumeFolder(volumeName(name, ordinal)), 'log');
+  const { mode } = statSync(folder);
+  chmodSync(folder, 0o555);
+  return { [Symbol.dispose]: () => chmodSync(folder, mode) };
 }
 
 const volumeName = (cluster: string, ordinal: number): string => `e2e-${cluster}-${ordinal}`;

@@ -4,11 +4,17 @@ import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { nodePods } from '../support/demo.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
-import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
+import { type FaultCluster, FaultScenario, waitUntilInSync } from '../support/fault-scenario.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { processOf } from '../support/pods.ts';
-import type { Shard } from '../support/shards.ts';
-import { deleteVolumes, emptyVolume, makeVolumes, persistence } from '../support/volumes.ts';
+import { nodeOf, type Shard, shardsOf } from '../support/shards.ts';
+import {
+  blockVolume,
+  deleteVolumes,
+  emptyVolume,
+  makeVolumes,
+  persistence,
+} from '../support/volumes.ts';
 
 const stored: FaultCluster = {
   ...{ namespace: 'e2e-histories', name: 'stored', nodes: 3, shards: 12, replicationFactor: 3 },
@@ -67,6 +73,29 @@ describe('all nodes with volumes end', function volumes() {
     });
     await scenario.waitUntilInSync();
   };
+
+  it('killed at once, and one volume stores nothing: the others continue', async () => {
+    const { namespace, name } = stored;
+    const rdb = (...words: string[]) =>
+      kubectl('exec', '-n', namespace, `${name}-1`, '--', 'rdb', ...words);
+    await rdb('set', 'before', 'kept');
+    const old = await waitUntilInSync(stored);
+    expect(old.map(({ assignment }) => assignment[0])).to.include(`${name}-0`);
+    {
+      using _blocked = blockVolume(stored, 0);
+      await killAll();
+      await waitUntil('two nodes have all shards', againMs, async () =>
+        (await shardsOf(namespace, name)).every(
+          ({ leader, generation, inSync }, shard) =>
+            generation > (old[shard]?.generation ?? 0) &&
+            nodeOf(leader) !== `${name}-0` &&
+            inSync.length === 2,
+        ),
+      );
+      expect(await rdb('get', 'before')).to.contain('kept');
+    }
+    await waitUntilInSync(stored);
+  });
 
   it(`killed at once, ${kills} times: no acknowledged write is lost`, async () => {
     await FaultScenario.play(
