@@ -100,7 +100,7 @@ export class LocalCluster implements AsyncDisposable {
       replicationFactor,
       leader: options.leader,
     };
-    await makeLeases(leases.client('supervisor'), shape, stored?.earlier);
+    await makeLeases(leases.client('supervisor'), { ...shape, ports }, stored?.earlier);
     ending.use(followMoveRequests(leases.client('supervisor'), shape));
     const directory = await mkdtemp(join(tmpdir(), 'rdb-'));
     ending.defer(() => rm(directory, { recursive: true, force: true }));

@@ -15,7 +15,7 @@ import {
   type ShardLeaseContent,
   shardLeaseName,
 } from '@r-db/proto/leases.ts';
-import { localhost } from './cluster-ports.ts';
+import { localhost, type NodePorts } from './cluster-ports.ts';
 
 export interface ClusterShape {
   readonly cluster: string;
@@ -27,6 +27,8 @@ export interface ClusterShape {
   readonly replicationFactor?: number;
   /** The node that should lead all shards. Undefined: the shards are divided among all nodes. */
   readonly leader?: number | undefined;
+  /** By ordinal. Cluster clients keep the addresses that they get while the nodes start again. */
+  readonly ports?: readonly NodePorts[];
 }
 
 /** The state of a cluster that was stopped and starts again. */
@@ -102,9 +104,8 @@ function newShardLease(shape: ClusterShape, shard: number): NewLease {
   return newLease(shape, { name: shardLeaseName(cluster, shard), kind: 'Shard', write });
 }
 
-/** A Lease with a holder must have addresses. Nobody listens at these, as the holder has ended. */
+/** A Lease with a holder must have addresses. Nobody listens at this one, as the holder has ended. */
 const nowhere = [{ host: localhost, port: 1 }];
-const endedAddresses = { resp: nowhere, grpc: nowhere, peer: nowhere };
 
 function newNodeLease(
   shape: ClusterShape,
@@ -113,10 +114,12 @@ function newNodeLease(
 ): NewLease {
   const name = nodeLeaseName(shape.cluster, ordinal);
   const [last, ...ended] = earlier?.ended ?? [];
+  const port = shape.ports?.[ordinal]?.resp;
+  const resp = port === undefined ? nowhere : [{ host: localhost, port }];
   const write = formatNodeLease({
     member:
       last === undefined ? undefined : { node: `${shape.cluster}-${ordinal}`, incarnation: last },
-    addresses: last === undefined ? undefined : endedAddresses,
+    addresses: last === undefined ? undefined : { resp, grpc: nowhere, peer: nowhere },
     podUid: last === undefined ? undefined : earlier?.podUid,
     version: undefined,
     zone: undefined,
