@@ -24,8 +24,27 @@ export function scriptPermission(
   return permission;
 }
 
+/** A script can repeat a long argument hundreds of times, and new buffers would only be freed after its end. */
+let scratch: WeakRef<Buffer> | undefined;
+
+/** The result is valid until the next call. */
+function encodeWords(words: readonly string[]): Buffer[] {
+  const bytes = words.reduce((sum, { length }) => sum + length, 0);
+  let buffer = scratch?.deref();
+  if (buffer === undefined || buffer.length < bytes) {
+    buffer = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(bytes)));
+    scratch = new WeakRef(buffer);
+  }
+  let end = 0;
+  return words.map((text) => {
+    const start = end;
+    end += buffer.write(text, start, 'latin1');
+    return buffer.subarray(start, end);
+  });
+}
+
 function findProblem(patterns: KeyPatterns, words: readonly string[]): string | undefined {
-  const full = words.map((text) => Buffer.from(text, 'latin1'));
+  const full = encodeWords(words);
   const row = commands[commandNumber(word(full[0]))];
   if (row === undefined) return 'ERR Unknown Redis command called from script';
   // The engine reports the error.

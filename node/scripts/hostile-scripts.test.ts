@@ -125,6 +125,22 @@ describe('hostile scripts', () => {
     }
   });
 
+  it('get no closures that their memory does not count', () => {
+    const evaluate = makeEvaluator();
+    const names = Array.from({ length: 150 }, (_, index) => `a${index}`).join();
+    const make = `local ${names} = ... return function() return ${names} end`;
+    for (const script of [
+      'for i = 1, 1e6 do local g = f f = function() return g end end',
+      `for i = 1, 1e4 do local ${names} = f f = function() end if not f then f = function() return ${names} end end end`,
+      `local function make(...) ${make} end for i = 1, 1e4 do f = make(f) end`,
+      `local make = loadstring("${make}") for i = 1, 1e4 do f = make(f) end`,
+    ]) {
+      expect(evaluate(`local f ${script}`), script.slice(0, 30)).to.match(/more than 2 MiB/);
+    }
+    const usual = `local ${names} local function all() return ${names} end for i = 1, 5e4 do pcall(function() return i end) end`;
+    expect(evaluate(usual)).to.equal('$-1\r\n');
+  });
+
   it('can not multiply a string in their result, or in a replacement', () => {
     const evaluate = makeEvaluator();
     for (const script of [

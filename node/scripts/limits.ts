@@ -14,6 +14,14 @@ export const scriptLimits = {
   writingPromisesMax: 0.2,
   /** Strings and tables that one script makes, and its arguments. They are a part of the memory of a data thread. */
   bytesMax: 2 * 2 ** 20,
+  /**
+   * A closure, and each variable that it can keep, count so many bytes. That is about an eighth of their size, because
+   * most are garbage at once. More: loops with `pcall(function() … end)` fail earlier.
+   */
+  closureBytes: 8,
+  upvalueBytes: 4,
+  /** No command has a name of this length, so the rest of a longer one needs no copy. */
+  commandNameBytesMax: 128,
   /** Nested calls of `pcall` and `xpcall`, as in Lua. They can recurse without a Lua function. */
   protectedCallsMax: 200,
   /** Source of a script. */

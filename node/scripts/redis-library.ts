@@ -137,7 +137,8 @@ function isPermitted({ values }: LuaArguments, options: RedisLibraryOptions): bo
   const words = toWords(values);
   const [name = ''] = words;
   spendSteps(name.length >> 4);
-  const row = commands[commandNumber(name.toUpperCase())];
+  const row =
+    commands[commandNumber(name.slice(0, scriptLimits.commandNameBytesMax).toUpperCase())];
   if (row === undefined) throw plainError('Invalid command passed to redis.acl_check_cmd()');
   if (options.calls.isTooLong(words) || (options.isReadOnly() && canWrite(row))) return false;
   return options.findProblem(words) === undefined;

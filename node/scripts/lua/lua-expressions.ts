@@ -4,7 +4,7 @@
  */
 import { scriptLimits } from '../limits.ts';
 import { LuaLexer } from './lua-lexer.ts';
-import { FunctionScope } from './lua-scopes.ts';
+import { FunctionScope, type Local } from './lua-scopes.ts';
 import { LuaTable } from './lua-table.ts';
 import { isFunction, type LuaFunction, type LuaValue, SourceLimitError } from './lua-values.ts';
 
@@ -68,6 +68,8 @@ export abstract class ExpressionCompiler {
   protected scope = new FunctionScope(undefined, 0, true);
   /** The line that the compiled script has stored last. */
   protected storedLine = 0;
+  /** The variables that closures use. */
+  protected readonly upvalues = new Set<Local>();
   readonly constants: LuaValue[] = [];
   readonly #constantNames = new Map<LuaValue, string>();
   readonly #globals: LuaTable;
@@ -251,7 +253,7 @@ export abstract class ExpressionCompiler {
         return this.#table();
       case 'function':
         lexer.next();
-        return { code: `(${this.compileFunction(line, false)})`, kind: 'value' };
+        return { code: this.compileFunction(line, false), kind: 'value' };
       default:
         return this.prefixed();
     }
@@ -322,6 +324,7 @@ export abstract class ExpressionCompiler {
     const local = this.scope.find(name);
     if (local !== undefined) {
       const { variable, owner } = local;
+      if (owner !== this.scope) this.upvalues.add(local);
       const label = `${owner === this.scope ? 'local' : 'upvalue'} '${name}'`;
       return { code: variable, kind: 'value', label, place: { variable } };
     }

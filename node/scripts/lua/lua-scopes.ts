@@ -7,6 +7,8 @@ export interface Local {
   /** Name of the variable in the compiled script. */
   readonly variable: string;
   readonly owner: FunctionScope;
+  /** It is outside of all functions and inner blocks, so it exists once in each run of the chunk. */
+  readonly isTopLevel: boolean;
 }
 
 export class FunctionScope {
@@ -43,7 +45,9 @@ export class FunctionScope {
         `user_script:${this.line}: ${where} has more than ${localsMax} local variables`,
       );
     }
-    this.#blocks.at(-1)?.set(name, { variable, owner: this });
+    // The first block has the parameters.
+    const isTopLevel = this.parent === undefined && this.#blocks.length === 2;
+    this.#blocks.at(-1)?.set(name, { variable, owner: this, isTopLevel });
   }
 
   find(name: string): Local | undefined {

@@ -1,5 +1,6 @@
 /** Compiles the statements of a Lua script to JavaScript. */
 
+import { scriptLimits } from '../limits.ts';
 import { compiledName } from './compiler-flags.ts';
 import { type Expression, ExpressionCompiler } from './lua-expressions.ts';
 import { FunctionScope } from './lua-scopes.ts';
@@ -22,7 +23,12 @@ export class StatementCompiler extends ExpressionCompiler {
   compileChunk(): string {
     const body = this.#body();
     if (this.lexer.kind !== '<eof>') this.lexer.fail("'<eof>' expected");
-    return `function ${compiledName}(KEYS,ARGV,...varargs){${body}}`;
+    const { closureBytes, upvalueBytes } = scriptLimits;
+    const topLevel = [...this.upvalues].filter(({ isTopLevel }) => isTopLevel).length;
+    // In V8, a closure also keeps the variables that only other closures use.
+    const eachBytes = closureBytes + upvalueBytes * (this.upvalues.size - topLevel);
+    const start = `const closureBytes=${eachBytes};luaState.bytes-=${upvalueBytes * topLevel};`;
+    return `function ${compiledName}(KEYS,ARGV,...varargs){${start}${body}}`;
   }
 
   /** Compiles statements up to the end of a function. */
@@ -58,7 +64,7 @@ export class StatementCompiler extends ExpressionCompiler {
     this.scope = outer;
     this.expectEnd('end', 'function', line);
     this.storedLine = storedLine;
-    return `function ${compiledName}(${parameters.join(',')}){${countSteps(body.length)}enterFunction();try{${body}}finally{luaState.depth--}}`;
+    return `(luaState.bytes-=closureBytes,function ${compiledName}(${parameters.join(',')}){${countSteps(body.length)}enterFunction();try{${body}}finally{luaState.depth--}})`;
   }
 
   #declare(name: string): string {
