@@ -27,3 +27,15 @@ describe('the fault of a pending pod', () => {
     }
   });
 });
+
+describe('the fault of a pod that has restarted several times, and is not ready', () => {
+  it('is no crash loop after its container has run for a minute', () => {
+    const state = { running: { startedAt: new Date(0).toISOString() } };
+    const status = { containerStatuses: [{ name: 'node', restartCount: 3, state }] };
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'demo-0' }, status };
+    expect(podFault(pod, 1_000).text).to.equal('CrashLoopBackOff (3 restarts)');
+    expect(podFault(pod, limits.unhealthyAfterMs).text).to.equal(
+      'running, but not ready for more than a minute (3 restarts)',
+    );
+  });
+});

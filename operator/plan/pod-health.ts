@@ -92,7 +92,7 @@ export function podFault(pod: Pod, nowMs: number): PodFault {
     return { text: 'Kubernetes is deleting its pod, but the pod does not end', isOverdue: true };
   }
   const reason = pod.status?.containerStatuses
-    ?.map(containerFault)
+    ?.map((status) => containerFault(status, nowMs))
     .find((text) => text !== undefined);
   if (reason !== undefined) return { text: reason };
   const ageMs = nowMs - waitingSinceMs(pod);
@@ -130,13 +130,16 @@ function waitingSinceMs(pod: Pod): number {
   return Math.max(...known.map((time) => Date.parse(time)));
 }
 
-function containerFault(status: ContainerStatus): string | undefined {
+function containerFault(status: ContainerStatus, nowMs: number): string | undefined {
   const { state, restartCount = 0 } = status;
   const { reason, message } = state?.waiting ?? {};
   // Between two crashes, the container runs for a moment. That is no recovery.
   const isCrashing = restartCount >= limits.podRestartsMin && status.ready !== true;
   if (reason === 'CrashLoopBackOff' || (reason === undefined && isCrashing)) {
-    return `CrashLoopBackOff (${restartCount} restarts${describeLastExit(status)})`;
+    const runningMs = nowMs - Date.parse(String(state?.running?.['startedAt']));
+    const isStable = runningMs >= limits.unhealthyAfterMs;
+    const fault = isStable ? 'running, but not ready for more than a minute' : 'CrashLoopBackOff';
+    return `${fault} (${restartCount} restarts${describeLastExit(status)})`;
   }
   if (reason === undefined || !failingReasons.has(reason)) return undefined;
   return message === undefined ? reason : `${reason}: ${message}`;
