@@ -67,6 +67,27 @@ describe('the plan of a recovery', () => {
     }
   });
 
+  it('does not return to the set of a restored Lease while the newest copy loads', () => {
+    const newest = copy('demo-2', 9, 500);
+    // The choice has raised the epoch, so the Lease no longer looks old.
+    const recovering = { ...content, epoch: 9, recoverFrom: newest.member };
+    for (const totalLoss of ['Hold', 'Reset'] as const) {
+      for (const members of [[long], [long, short]]) {
+        const options = { content: recovering, totalLoss, waitedMs: limits.volumesMs };
+        expect(plan([...members, newest], options)).to.include({ kind: 'recover', copy: newest });
+      }
+    }
+  });
+
+  it('waits for a chosen node outside the set that misses an answer', () => {
+    const recovering = { ...content, recoverFrom: outside.member };
+    for (const members of [[long, short], assignment]) {
+      expect(plan(members, { content: recovering, totalLoss: 'Reset' }).kind).to.equal('wait');
+      const late = { content: recovering, waitedMs: limits.volumesMs };
+      expect(plan(members, late)).to.deep.include({ kind: 'hold', missing: ['demo-2'] });
+    }
+  });
+
   it('takes the copy of the preferred leader if no other one is better', () => {
     const preferred = copy('demo-1', 4, 20);
     expect(plan([long, preferred])).to.include({ copy: preferred });

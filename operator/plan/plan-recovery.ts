@@ -61,7 +61,10 @@ export type Recovery =
 
 export function planRecovery(input: RecoveryInput): Recovery {
   const { content, totalLoss, isAccepted, waitedMs } = input;
-  const names = sortByPreference(input);
+  const reported = sortByPreference(input);
+  const chosen = reported.findLast(({ member }) => sameMember(content.recoverFrom, member));
+  // The choice hides that the Lease was old, so its set must not bring an older copy back.
+  const names = reported.filter((name) => chosen === undefined || newestFirst(name, chosen) <= 0);
   const newest = names.toSorted(newestFirst)[0];
   const isOutdated = newest !== undefined && newest.epoch > content.epoch;
   const best = isOutdated ? undefined : chooseCopy(content, names);
@@ -91,7 +94,7 @@ export function planRecovery(input: RecoveryInput): Recovery {
   }
   const isCertain = best !== undefined && missing.length === 0;
   // The Lease already names this copy or one that is no better. A person has accepted that, or it was certain then.
-  const isChosen = names.some(({ member }) => sameMember(content.recoverFrom, member));
+  const isChosen = chosen !== undefined;
   if (isCertain || isAccepted || isChosen) return { kind: 'recover', copy, missing };
   if (totalLoss === 'Hold') return { kind: 'hold', copy, missing };
   return best === undefined && !isOutdated ? { kind: 'lost' } : { kind: 'recover', copy, missing };
@@ -112,13 +115,13 @@ function sortByPreference({ content, copies, failingDisks }: RecoveryInput): Sto
   return [...names.filter((name) => !isFailing(name)), ...names.filter(isFailing)];
 }
 
-/** Returns the nodes of members that have not read their volumes since the loss. */
+/** Returns the nodes of members, and of the chosen copy, that have not read their volumes since the loss. */
 export function unreadVolumes({
   content,
   copies,
 }: Pick<RecoveryInput, 'content' | 'copies'>): string[] {
-  const members = [...new Set(content.inSync.map(({ node }) => node))];
-  return members.filter((node) => !copies.has(node));
+  const nodes = [...content.inSync, content.recoverFrom].flatMap((member) => member?.node ?? []);
+  return [...new Set(nodes)].filter((node) => !copies.has(node));
 }
 
 /**
