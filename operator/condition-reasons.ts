@@ -21,7 +21,7 @@ export const conditionMeanings = {
   ExternallyReachable:
     'Clients outside of Kubernetes have an address. Only clusters whose `spec.service.type` is NodePort or LoadBalancer have this condition.',
   Restored:
-    'The cluster has all keys of `spec.restoreFrom`. Only clusters with that field have this condition.',
+    'All keys of `spec.restoreFrom` were written. Only clusters with that field have this condition.',
 } as const;
 
 export type ConditionType = keyof typeof conditionMeanings;
