@@ -3,6 +3,7 @@ import { KeyPatterns } from '../access/key-patterns.ts';
 import { accessLimits } from '../access/limits.ts';
 import type { CommandRow } from '../engine/command-table/command-row.ts';
 import { commandNumber, commands } from '../engine/redis-commands.ts';
+import { borrowScratch } from '../scripts/lua/scratch-buffer.ts';
 import type { ScriptPermission } from '../scripts/script-runner.ts';
 import { fits, word } from './commands/command.ts';
 import { keysOf } from './commands/command-keys.ts';
@@ -24,17 +25,9 @@ export function scriptPermission(
   return permission;
 }
 
-/** A script can repeat a long argument hundreds of times, and new buffers would only be freed after its end. */
-let scratch: WeakRef<Buffer> | undefined;
-
-/** The result is valid until the next call. */
+/** The result is valid until the next `borrowScratch`. */
 function encodeWords(words: readonly string[]): Buffer[] {
-  const bytes = words.reduce((sum, { length }) => sum + length, 0);
-  let buffer = scratch?.deref();
-  if (buffer === undefined || buffer.length < bytes) {
-    buffer = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(bytes)));
-    scratch = new WeakRef(buffer);
-  }
+  const buffer = borrowScratch(words.reduce((sum, { length }) => sum + length, 0));
   let end = 0;
   return words.map((text) => {
     const start = end;

@@ -130,6 +130,8 @@ describe('hostile scripts', () => {
     const names = Array.from({ length: 150 }, (_, index) => `a${index}`).join();
     const make = `local ${names} = ... return function() return ${names} end`;
     for (const script of [
+      'for i = 1, 1e5 do f = ("a"):gmatch("a") end',
+      'for i = 1, 1e5 do f = loadstring("") end',
       'for i = 1, 1e6 do local g = f f = function() return g end end',
       `for i = 1, 1e4 do local ${names} = f f = function() end if not f then f = function() return ${names} end end end`,
       `local function make(...) ${make} end for i = 1, 1e4 do f = make(f) end`,
@@ -140,6 +142,21 @@ describe('hostile scripts', () => {
     const usual = `local ${names} local function all() return ${names} end for i = 1, 5e4 do pcall(function() return i end) end`;
     expect(evaluate(usual)).to.equal('$-1\r\n');
   });
+
+  for (const call of ['redis.sha1hex(s)', 'cmsgpack.unpack_one(s)']) {
+    it(`leave no buffers behind with ${call}`, () => {
+      const sizes: number[] = [];
+      const harness = makeScripted(() => {
+        sizes.push(process.memoryUsage().arrayBuffers);
+        return 0;
+      });
+      const script = `local s = ("a"):rep(1e6) for i = 1, 50 do ${call} end`;
+      expect(run(harness, ['EVAL_RO', script, '0'])).to.equal('$-1\r\n');
+      expect(sizes.length).to.be.at.least(50);
+      const growths = sizes.filter((size, index) => size - (sizes[index - 1] ?? size) >= 1e6);
+      expect(growths.length).to.be.at.most(1);
+    });
+  }
 
   it('can not multiply a string in their result, or in a replacement', () => {
     const evaluate = makeEvaluator();

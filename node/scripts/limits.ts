@@ -20,6 +20,8 @@ export const scriptLimits = {
    */
   closureBytes: 8,
   upvalueBytes: 4,
+  /** The same for a function that `gmatch` or `loadstring` returns. */
+  libraryClosureBytes: 48,
   /** No command has a name of this length, so the rest of a longer one needs no copy. */
   commandNameBytesMax: 128,
   /** Nested calls of `pcall` and `xpcall`, as in Lua. They can recurse without a Lua function. */

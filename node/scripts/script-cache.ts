@@ -8,7 +8,7 @@ import { promisesNoWrites } from './shebang.ts';
 
 /** `text` has one character for each byte. */
 export function sha1(text: string): string {
-  return createHash('sha1').update(Buffer.from(text, 'latin1')).digest('hex');
+  return createHash('sha1').update(text, 'latin1').digest('hex');
 }
 
 export class Script {

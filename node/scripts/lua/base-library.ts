@@ -210,6 +210,7 @@ function compileChunk(source: string, globals: LuaTable): LuaChunk {
 function loaders(globals: LuaTable): Record<string, LuaFunction> {
   const load = (source: string): LuaResult => {
     spendSteps(2000 + 8 * source.length);
+    spendBytes(scriptLimits.libraryClosureBytes);
     try {
       const chunk = luaState.chunks?.get(source) ?? compileChunk(source, globals);
       // A chunk can call itself, so it counts its steps and its depth like any function.

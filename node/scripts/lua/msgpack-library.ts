@@ -4,6 +4,7 @@ import { libraryFunctions, readOnlyTable, returnOne } from './lua-libraries.ts';
 import { spendBytes, spendSteps, throwArgument, throwError } from './lua-state.ts';
 import { LuaTable } from './lua-table.ts';
 import type { LuaResult, LuaValue } from './lua-values.ts';
+import { borrowScratch } from './scratch-buffer.ts';
 
 /** Tables inside of each other. Deeper ones become nil, as in the original library. */
 const depthMax = 16;
@@ -80,7 +81,8 @@ class MessageReader {
   at: number;
 
   constructor(text: string, at: number) {
-    this.#bytes = Buffer.from(text, 'latin1');
+    this.#bytes = borrowScratch(text.length);
+    this.#bytes.write(text, 'latin1');
     this.at = at;
   }
 

@@ -1,4 +1,5 @@
 /** The library `string` of Lua 5.1. */
+import { scriptLimits } from '../limits.ts';
 import { formatText } from './format-text.ts';
 import type { LuaArguments } from './lua-arguments.ts';
 import { libraryFunctions, readOnlyTable, returnOne } from './lua-libraries.ts';
@@ -107,6 +108,7 @@ function findPlain(text: string, wanted: string, start: number): number {
 function matchAll(given: LuaArguments): LuaFunction {
   const text = given.text(1);
   const matcher = new PatternMatcher(text, given.text(2));
+  spendBytes(scriptLimits.libraryClosureBytes);
   let at = 0;
   return () => {
     for (; at <= text.length; at++) {
