@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { runCommand } from '../../server/testing/expect-replies.ts';
-import type { RawClient } from '../../server/testing/raw-client.ts';
-import { type AnyNodes, withNodes } from '../../server/testing/serve-any.ts';
+import { RawClient } from '../../server/testing/raw-client.ts';
+import { type AnyNodes, serveAny, withNodes } from '../../server/testing/serve-any.ts';
 import type { Served } from '../../server/testing/serve-resp.ts';
 
 /** The key `a` is in another shard. */
@@ -57,6 +57,15 @@ describe('commands that clients send at their start, while a shard has no leader
       expect(await exact).to.deep.equal(['keys=1', 'uncounted:0']);
       expect(await readCounts(client)).to.deep.equal(['keys=1', 'uncounted:0']);
     })).timeout(30_000);
+
+  it('give a loaded script to a leader that was left out, with its first call', async () => {
+    await using served = await serveAny(2, { shards: 1 });
+    await using client = await RawClient.connect(served.ports[0] ?? 0);
+    served.lead(0, undefined);
+    const sha = String(await runCommand(client, 'SCRIPT', 'LOAD', 'return 7'));
+    served.lead(0, 1);
+    expect(await client.command('EVALSHA', sha, '1', 'a').line()).to.equal(':7');
+  }).timeout(30_000);
 
   it('do not wait long again after a node has answered SCRIPT for a shard that it does not lead', () =>
     withNodes(async (served, client) => {

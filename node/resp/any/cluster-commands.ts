@@ -155,9 +155,12 @@ const runScriptCommand: ClusterCommand = async (call) => {
   const reply = await runHere(call, scriptCommand);
   const isForAll = /^(LOAD|EXISTS|FLUSH)$/.test(word(words[1]));
   if (!isForAll || reply.failed) return reply.bytes();
-  const replies = isStartupCommand(words)
-    ? (await askAvailableShards(call, words)).replies
-    : await askAllShards(call, words);
+  const { replies, missing } = isStartupCommand(words)
+    ? await askAvailableShards(call, words)
+    : { replies: await askAllShards(call, words), missing: 0 };
+  const source = word(words[1]) === 'LOAD' ? words[2] : undefined;
+  // Leaders that were left out get the source with their first call.
+  if (missing > 0 && source !== undefined) call.services.scripts.cache.rememberForwarded(source);
   // All replies are equal, except for `:0` and `:1` of EXISTS. A script exists if all leaders know it.
   const lowest = reply
     .bytes()
