@@ -63,6 +63,8 @@ describe('commands that clients send at their start, while a shard has no leader
     await using client = await RawClient.connect(served.ports[0] ?? 0);
     served.lead(0, undefined);
     const sha = String(await runCommand(client, 'SCRIPT', 'LOAD', 'return 7'));
+    // Connected nodes share their scripts, but a node that was down has none.
+    (served.nodes[1] as Served).services.scripts.cache.flush();
     served.lead(0, 1);
     expect(await client.command('EVALSHA', sha, '1', 'a').line()).to.equal(':7');
   }).timeout(30_000);
