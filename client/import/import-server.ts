@@ -100,7 +100,7 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
 
 /**
  * Returns all masters of the Redis Cluster to which the server belongs, or only this server. Rejects with
- * RdbError if that is a replica, or if it is moving a slot.
+ * RdbError if that is a replica, if it is moving a slot, or if slots have failed.
  */
 export async function findMasters(
   address: RedisAddress,
@@ -123,6 +123,7 @@ export async function findMasters(
       `${source.name} is moving the slot ${moving}, so keys can be missing: finish the move, and import again with --flush`,
     );
   }
+  await requireServedSlots(source);
   const ranges = requireList(await ask(source, 'CLUSTER', 'SLOTS'), 'CLUSTER SLOTS');
   const masters = new Map<string, RedisAddress>();
   const owners: string[] = [];
@@ -136,6 +137,17 @@ export async function findMasters(
   }
   const slotOwners = owners.sort().join();
   return [...masters.values()].map((master) => ({ ...master, slotOwners }));
+}
+
+/** CLUSTER SLOTS also lists slots that nobody serves, and a scan would silently miss their keys. */
+async function requireServedSlots(source: RedisConnection): Promise<void> {
+  const state = String(await ask(source, 'CLUSTER', 'INFO'));
+  const [, failed] = /^cluster_slots_fail:([1-9]\d*)/m.exec(state) ?? [];
+  if (failed === undefined) return;
+  throw new RdbError(
+    'INVALID',
+    `${source.name} has ${failed} slots without a working master, so keys can be missing: repair it, and import again with --flush`,
+  );
 }
 
 /**

@@ -114,6 +114,19 @@ describe('an import of several masters', function () {
     expect(failure).to.have.property('message').that.contains('a replica of old:6379: import from');
   });
 
+  it('refuses a cluster that lists slots without a working master', async () => {
+    const answers: Readonly<Record<string, string>> = {
+      cluster: bulk('cluster_enabled:1'),
+      INFO: bulk('cluster_state:fail\r\ncluster_slots_fail:4096\r\n'),
+      SLOTS: '*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n+127.0.0.1\r\n:1\r\n',
+    };
+    const answer = ([, word = '']: readonly string[]) => answers[word];
+    await using source = await FakeSource.start({ file, commands: [], answer });
+    const address = { host: '127.0.0.1', port: Number(new URL(source.url).port) };
+    const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
+    expect(failure).to.contain('4096 slots without a working master');
+  });
+
   it('compares no keys that can expire meanwhile', async () => {
     const [pauses] = await pausesOf('other', 5);
     expect(pauses).to.not.include('CLIENT UNPAUSE');
