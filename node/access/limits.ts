@@ -14,8 +14,8 @@ export const accessLimits = {
   /** The last wrong passwords of a counter, which don't count again. Fewer: forgotten clients stop the others. */
   wrongPasswordsKept: 4,
   /**
-   * From this length, a right password also works above the limit. Those of the operator have it. Shorter: more
-   * passwords that people have chosen can be guessed at full speed.
+   * From this length, a right password also works above the limit. Generated passwords are this long.
+   * Shorter: more passwords that people have chosen can be guessed at full speed.
    */
   longPasswordBytes: 32,
   /** Counters of failures, about 300 bytes each. */

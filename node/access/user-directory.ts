@@ -103,7 +103,7 @@ export class UserDirectory {
       return name === defaultUser || this.#find(name) !== undefined ? this.guest : 'wrong';
     }
     const mayTry = isRepeated === true || this.#limiter.mayTry(address, name, nowMs);
-    // Behind a load balancer or a mesh, all clients have one address, and a stranger could lock them out.
+    // Long passwords are always checked. Otherwise a stranger could lock out all clients behind a load balancer.
     if (!mayTry && password.length < accessLimits.longPasswordBytes) return 'too-many';
     const digest = digestPassword(this.#key, password);
     const user = this.#users.get(name);

@@ -12,10 +12,10 @@ export const scriptLimits = {
   writingMicrosecondsMax: 150_000,
   /** That time never exceeds this part of a promise, which is the interval of heartbeats. */
   writingPromisesMax: 0.2,
-  /** Strings and tables that one script makes, and its arguments. They are a part of the memory of a data thread. */
+  /** Strings, tables and closures that one script makes, and its arguments. They are a part of the memory of a data thread. */
   bytesMax: 2 * 2 ** 20,
   /**
-   * A closure, and each variable that it can keep, count so many bytes. That is about an eighth of their size, because
+   * A closure, and each variable that it can keep, count so many bytes. That is only a fraction of their size, because
    * most are garbage at once. More: loops with `pcall(function() … end)` fail earlier.
    */
   closureBytes: 8,

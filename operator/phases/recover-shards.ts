@@ -32,7 +32,7 @@ interface Recovered {
 
 interface VolumeReports {
   readonly answers: readonly NodeReplicas[];
-  /** For how many milliseconds each node has reported as many stored shards as now, or none. */
+  /** By node: milliseconds since the number of shards that it has read from its volume changed. No answer counts as 0 shards. */
   readonly unchangedMs: ReadonlyMap<string, number>;
 }
 

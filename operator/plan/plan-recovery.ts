@@ -63,7 +63,7 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const { content, totalLoss, isAccepted, waitedMs } = input;
   const reported = sortByPreference(input);
   const chosen = reported.findLast(({ member }) => sameMember(content.recoverFrom, member));
-  // The choice hides that the Lease was old, so its set must not bring an older copy back.
+  // A choice raises the epoch, so a restored Lease then looks current. Its set can still name older copies.
   const names = reported.filter((name) => chosen === undefined || newestFirst(name, chosen) <= 0);
   const newest = names.toSorted(newestFirst)[0];
   const isOutdated = newest !== undefined && newest.epoch > content.epoch;

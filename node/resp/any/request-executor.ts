@@ -47,7 +47,10 @@ export interface Requester {
   readonly isOutdated?: boolean;
   /** Whether earlier answers are still unsent, so that no further command should begin. */
   hasBacklog?(): boolean;
-  /** Whether replies of at least this length would be dropped now. Then a read ends before it copies a long value. */
+  /**
+   * Whether replies of this length would be dropped now. Then a read must end with `no-room`, before it copies a
+   * long value. The requester remembers the length for its next attempt.
+   */
   refusesReplies?(bytes: number): boolean;
   onAnswer(outcome: ForwardedOutcome, replies: Uint8Array): void;
   /** Called after the answer to a command that has found no elements, when some may have arrived. */

@@ -3,7 +3,7 @@
  * hundreds of times, and new buffers would only be freed after its end.
  */
 
-/** The reference is weak, so the buffer needs no memory between scripts. */
+/** The reference is weak, so a garbage collection between two scripts frees the buffer. */
 let scratch: WeakRef<Buffer> | undefined;
 
 /** Returns a buffer of this length with any content. The next call overwrites it. */
