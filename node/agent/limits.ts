@@ -43,6 +43,11 @@ export const limits = {
   questionTimeoutMs: 1_500,
   /** Simultaneous queries to the replication home. One operator sends one at a time. */
   questionsMax: 16,
+  /**
+   * After this time, a shard that only other nodes can recover no longer delays the readiness. Shorter: a node is
+   * ready before it has joined an ordinary recovery. Longer: one shard keeps clients from all others.
+   */
+  recoveryWaitMs: 20_000,
   /** Time between checks for isolation. A node that reaches a leader is ready again after it. */
   isolationCheckMs: 1_000,
   /** A node stays ready at least this long without a leader, so new connections don't count. */
