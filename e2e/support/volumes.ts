@@ -1,5 +1,13 @@
 /** Provides volumes for the nodes of a cluster. Kubernetes has no provisioner of its own. */
-import { chmodSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { ownCluster } from './environment.ts';
 import type { FaultCluster } from './fault-scenario.ts';
@@ -101,6 +109,16 @@ export function blockVolume({ name }: FaultCluster, ordinal: number): Disposable
   const { mode } = statSync(folder);
   chmodSync(folder, 0o555);
   return { [Symbol.dispose]: () => chmodSync(folder, mode) };
+}
+
+/** Returns a function that removes all later writes from the log of a node, as a power failure can. */
+export function rememberLog({ name }: FaultCluster, ordinal: number): () => void {
+  const folder = join(volumeFolder(volumeName(name, ordinal)), 'log');
+  const files = readdirSync(folder).map((file) => join(folder, file));
+  const contents = new Map(files.map((path) => [path, readFileSync(path)]));
+  return () => {
+    for (const [path, content] of contents) writeFileSync(path, content);
+  };
 }
 
 const volumeName = (cluster: string, ordinal: number): string => `e2e-${cluster}-${ordinal}`;

@@ -14,11 +14,13 @@ import {
   emptyVolume,
   makeVolumes,
   persistence,
+  rememberLog,
 } from '../support/volumes.ts';
 
 const stored: FaultCluster = {
   ...{ namespace: 'e2e-histories', name: 'stored', nodes: 3, shards: 12, replicationFactor: 3 },
 };
+const { namespace, name } = stored;
 const kills = 3;
 const againMs = 120_000;
 
@@ -35,10 +37,16 @@ describe('all nodes with volumes end', function volumes() {
     await deleteVolumes(stored);
   });
 
-  const killAll = async () => {
+  const rdb = (...words: string[]) =>
+    kubectl('exec', '-n', namespace, `${name}-1`, '--', 'rdb', ...words);
+  const killAll = async (whileStopped?: () => void) => {
     const pods = await nodePods(stored.namespace, stored.name);
     // The search for a process takes long enough for the last node to shrink its in-sync sets.
     const pids = pods.map((pod) => processOf(pod));
+    if (whileStopped !== undefined) {
+      for (const pid of pids) process.kill(pid, 'SIGSTOP');
+      whileStopped();
+    }
     for (const pid of pids) process.kill(pid, 'SIGKILL');
   };
   const leadAllOn = async (scenario: FaultScenario, node: string) => {
@@ -75,9 +83,6 @@ describe('all nodes with volumes end', function volumes() {
   };
 
   it('killed at once, and one volume stores nothing: the others continue', async () => {
-    const { namespace, name } = stored;
-    const rdb = (...words: string[]) =>
-      kubectl('exec', '-n', namespace, `${name}-1`, '--', 'rdb', ...words);
     await rdb('set', 'before', 'kept');
     const old = await waitUntilInSync(stored);
     expect(old.map(({ assignment }) => assignment[0])).to.include(`${name}-0`);
@@ -95,6 +100,36 @@ describe('all nodes with volumes end', function volumes() {
       expect(await rdb('get', 'before')).to.contain('kept');
     }
     await waitUntilInSync(stored);
+  });
+
+  it('killed at once, and only a failing volume has the last write: one shard waits', async () => {
+    await waitUntilInSync(stored);
+    await rdb('set', 'last', 'older');
+    const resets = [1, 2].map((ordinal) => rememberLog(stored, ordinal));
+    await rdb('set', 'last', 'newer');
+    {
+      using _blocked = blockVolume(stored, 0);
+      await killAll(() => {
+        for (const reset of resets) reset();
+      });
+      const degraded = 'jsonpath={.status.conditions[?(@.type=="Degraded")].message}';
+      let command: string | undefined;
+      await waitUntil('Degraded names the way out for one shard', againMs, async () => {
+        const message = await kubectl('get', 'rdb', '-n', namespace, name, '-o', degraded);
+        command = /kubectl (.*accept-data-loss=\d+)$/m.exec(message)?.[1];
+        return command !== undefined;
+      });
+      const pods = [`pod/${name}-1`, `pod/${name}-2`];
+      await kubectl('wait', '-n', namespace, '--for=condition=Ready', '--timeout=60s', ...pods);
+      const countWaiting = async () =>
+        (await shardsOf(namespace, name)).filter(({ leader }) => leader === undefined).length;
+      expect(await countWaiting()).to.equal(1);
+      await kubectl(...String(command).split(' '));
+      await waitUntil('the shard continues', againMs, async () => (await countWaiting()) === 0);
+      expect(await rdb('get', 'last')).to.contain('older');
+    }
+    await waitUntilInSync(stored);
+    expect(await rdb('get', 'last')).to.contain('older');
   });
 
   it(`killed at once, ${kills} times: no acknowledged write is lost`, async () => {

@@ -64,6 +64,8 @@ export async function recoverShards(context: Context): Promise<void> {
       for (const node of missing) findings.missingVolumes.add(node);
     }
     if (recovery.kind === 'recover') {
+      const { substitute } = recovery;
+      if (substitute) findings.substituteCopies.set(loss.shard, substitute.member.node);
       const result = await recoverShard(context, loss, recovery);
       if (result !== 'undecided') findings.chosenCopies.add(loss.shard);
       if (result === 'written') recovered.push({ ...recovery, shard: loss.shard });

@@ -102,6 +102,16 @@ export function heldText(context: Context): string {
   return linesText(texts);
 }
 
+export function substitutesText(context: Context): string {
+  const { substituteCopies } = context.findings;
+  const shards = rangesText([...substituteCopies.keys()]);
+  const nodes = [...new Set(substituteCopies.values())].sort();
+  return (
+    `Shards ${shards} wait, because only these volumes have their last writes. Make room, or repair the disks. ` +
+    `To lose these writes, and continue with the older copies of ${namesText(nodes)}: ${acceptCommand(context, shards)}`
+  );
+}
+
 export function awaitedVolumesText(context: Context): string {
   const awaited = [...context.findings.awaitedVolumes];
   const listShards = (test: (volumes: AwaitedVolumes) => boolean): string =>

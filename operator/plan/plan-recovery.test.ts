@@ -59,6 +59,36 @@ describe('the plan of a recovery', () => {
     expect(plan([long, short], failing)).to.include({ kind: 'recover', copy: long });
   });
 
+  describe('if only a failing disk has the last writes', () => {
+    const after = ({ member }: StoredCopyName) => ({
+      content: { ...content, recoverFrom: member },
+      failingDisks: ['demo-0'],
+    });
+
+    it('names the next best copy, and takes it only after an acceptance', () => {
+      for (const totalLoss of ['Hold', 'Reset'] as const) {
+        const waiting = { ...after(long), totalLoss, waitedMs: limits.volumesMs };
+        expect(plan([long, outside, short], waiting)).to.include({ copy: long, substitute: short });
+        expect(plan([long, outside, short], { ...waiting, isAccepted: true })).to.deep.equal({
+          kind: 'recover',
+          copy: short,
+          missing: ['demo-0'],
+        });
+      }
+    });
+
+    it('returns to the better copy only if its disk works again', () => {
+      expect(plan([long, short], after(short))).to.include({ copy: short });
+      expect(plan([long, short], { ...after(short), failingDisks: [] })).to.include({ copy: long });
+    });
+
+    it('keeps the copy if the acceptance is older than its choice, or if there is no other', () => {
+      const accepted = { ...after(long), isAccepted: true };
+      expect(plan([long, short], { ...accepted, content })).to.include({ copy: long });
+      expect(plan([long, 'demo-1'], accepted)).to.include({ copy: long });
+    });
+  });
+
   it('needs no second acceptance if a better copy than the accepted one appears', () => {
     const accepted = { ...content, inSync: [outside.member], recoverFrom: short.member };
     for (const totalLoss of ['Hold', 'Reset'] as const) {

@@ -6,6 +6,7 @@
  * - **Some have not:** wait for them, because the best copy may be theirs. After some time, `Reset`
  *   takes the best known copy, and `Hold` waits for a person.
  * - **A person accepts the loss:** the best copy that is known continues, even one outside the set.
+ * - **Only a failing disk has the best copy:** the shard waits for that disk, until a person accepts the loss.
  * - **The Lease is older than a copy:** somebody has restored an old state of the API server. Its set
  *   proves nothing, so only the newest copy of all nodes can continue (rule: recover-by-old-lease).
  */
@@ -48,6 +49,8 @@ export type Recovery =
       readonly kind: 'recover';
       readonly copy: StoredCopyName;
       readonly missing: readonly string[];
+      /** The disk of `copy` fails. This older copy continues if a person accepts the loss. */
+      readonly substitute?: StoredCopyName;
     }
   | { readonly kind: 'wait'; readonly forMs: number; readonly volumes?: AwaitedVolumes }
   /** A person must decide. `copy`: the one that continues if the person accepts the loss. */
@@ -60,6 +63,26 @@ export type Recovery =
   | { readonly kind: 'lost' };
 
 export function planRecovery(input: RecoveryInput): Recovery {
+  const recovery = planBestCopy(input);
+  if (recovery.kind !== 'recover' || !isOnFailingDisk(input, recovery.copy)) return recovery;
+  const usable = sortByPreference(input).filter((name) => !isOnFailingDisk(input, name));
+  const [substitute] = usable.toSorted(newestFirst);
+  if (substitute === undefined) return recovery;
+  const isChosen = ({ member }: StoredCopyName) => sameMember(input.content.recoverFrom, member);
+  // An acceptance from before the choice was meant for another loss.
+  const isGivenUp = usable.some(isChosen) || (input.isAccepted && isChosen(recovery.copy));
+  if (!isGivenUp) return { ...recovery, substitute };
+  return {
+    kind: 'recover',
+    copy: substitute,
+    missing: [...recovery.missing, recovery.copy.member.node],
+  };
+}
+
+const isOnFailingDisk = ({ failingDisks }: RecoveryInput, { member }: StoredCopyName): boolean =>
+  failingDisks?.includes(member.node) === true;
+
+function planBestCopy(input: RecoveryInput): Recovery {
   const { content, totalLoss, isAccepted, waitedMs } = input;
   const reported = sortByPreference(input);
   const chosen = reported.findLast(({ member }) => sameMember(content.recoverFrom, member));
@@ -83,7 +106,7 @@ export function planRecovery(input: RecoveryInput): Recovery {
     };
   }
   if (missing.length > 0 && waitedMs < waitMs) {
-    const afterwards = planRecovery({ ...input, waitedMs: waitMs }).kind;
+    const afterwards = planBestCopy({ ...input, waitedMs: waitMs }).kind;
     const volumes = { nodes: missing, hasCopy: copy !== undefined, waitMs, afterwards };
     return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
   }
@@ -105,12 +128,13 @@ export function planRecovery(input: RecoveryInput): Recovery {
  * choice begins the loading again. The preferred leader comes next, so that all nodes share the work.
  * Copies on failing disks follow all others.
  */
-function sortByPreference({ content, copies, failingDisks }: RecoveryInput): StoredCopyName[] {
+function sortByPreference(input: RecoveryInput): StoredCopyName[] {
+  const { content, copies } = input;
   const rankOf = ({ member }: StoredCopyName): number => {
     if (sameMember(content.recoverFrom, member)) return 0;
     return member.node === content.assignment[0] ? 1 : 2;
   };
-  const isFailing = ({ member }: StoredCopyName) => failingDisks?.includes(member.node) === true;
+  const isFailing = (name: StoredCopyName) => isOnFailingDisk(input, name);
   const names = [...copies.values()].flat().sort((left, right) => rankOf(left) - rankOf(right));
   return [...names.filter((name) => !isFailing(name)), ...names.filter(isFailing)];
 }
