@@ -427,7 +427,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     }
     const isChoked = this.#output.chokedSinceMs !== 0;
     this.#runner.countRest(isChoked);
-    if (!isChoked) this.#context.time.runLater(() => this.sendLongValue());
+    if (!isChoked) this.#context.time.sendLater(() => this.sendLongValue());
   }
 
   // Closing.

@@ -116,6 +116,22 @@ describe('time of clients', () => {
     expect(time.isOver).to.equal(false);
   });
 
+  it('shares the time equally between long commands and the sending of replies', async () => {
+    const { time, pass } = makeTime();
+    let seen = '';
+    const makeTask = (name: string, ms: number) => () => {
+      seen += name;
+      pass(ms);
+    };
+    for (let count = 0; count < 3; count++) time.runLater(makeTask('C', 4 * laterTurnMs));
+    for (let count = 0; count < 10; count++) time.sendLater(makeTask('s', laterTurnMs));
+    for (let turn = 0; turn < 7; turn++) {
+      await new Promise(setImmediate);
+      seen += '|';
+    }
+    expect(seen).to.equal('C|ssss|C|ssss|C|s|s|');
+  });
+
   it('makes a returning task wait for another turn', async () => {
     const { time } = makeTime();
     const turns: number[] = [];

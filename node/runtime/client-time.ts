@@ -12,6 +12,9 @@ export class ClientTime {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #requestRun: () => void;
   readonly #waiting: (() => void)[] = [];
+  readonly #sending: (() => void)[] = [];
+  /** How long `#waiting` has run in the last turn. Undefined: that turn belonged to `#sending`. */
+  #waitingRunMs: number | undefined;
   /**
    * When the time for clients ends in this turn, monotonic milliseconds; 0: no client has run in
    * this turn.
@@ -36,14 +39,18 @@ export class ClientTime {
   constructor({ clock, turn }: { clock: Pick<Clock, 'monotonicMs'>; turn: Turn }) {
     this.#clock = clock;
     this.#requestRun = turn.on('later', () => {
-      const isWaiting = this.#waiting.length > 0;
+      const isWaiting = this.#hasTasks;
       if (isWaiting && this.#overMs !== 0) this.#readClock();
       const isReserved = isWaiting && this.#wasLong && !this.#isReserved;
       this.#endTurn();
       this.#isReserved = isReserved;
       if (isReserved) this.#requestRun();
-      else if (this.#waiting.length > 0) void this.#runWaiting();
+      else if (isWaiting) void this.#runWaiting();
     });
+  }
+
+  get #hasTasks(): boolean {
+    return this.#waiting.length + this.#sending.length > 0;
   }
 
   #readClock(): number {
@@ -90,6 +97,15 @@ export class ClientTime {
     this.#requestRun();
   }
 
+  /**
+   * Like `runLater`, for a task that sends a long reply. These tasks get every second turn, and as much time as the
+   * others. Behind all waiting commands, the replies would fill the memory before a client gets one.
+   */
+  sendLater(task: () => void): void {
+    this.#sending.push(task);
+    this.#requestRun();
+  }
+
   /** Resolves in a later turn. The caller may then work until `isOver`. */
   nextTurn(): Promise<void> {
     return new Promise((resolve) => this.runLater(resolve));
@@ -125,21 +141,32 @@ export class ClientTime {
     const backlog = this.#backlog;
     const otherMs = backlog === undefined ? 0 : this.#clock.monotonicMs() - backlog.sinceMs;
     // One slow turn can be a pause of the thread, so the shorter of two counts.
-    const forMs = timeForWaiting(Math.min(otherMs, backlog?.otherMs ?? 0));
+    const shareMs = timeForWaiting(Math.min(otherMs, backlog?.otherMs ?? 0));
+    const isSendingDue = this.#waitingRunMs !== undefined || this.#waiting.length === 0;
+    const isSending = isSendingDue && this.#sending.length > 0;
+    const [tasks, others] = isSending
+      ? [this.#sending, this.#waiting]
+      : [this.#waiting, this.#sending];
+    const hasOthers = others.length > 0;
+    const owedMs = isSending && hasOthers ? (this.#waitingRunMs ?? 0) : 0;
+    const forMs = Math.max(shareMs, Math.min(owedMs, serverLimits.laterTurnMsMax));
     this.#beginTurn(forMs);
+    const beganMs = this.#readMs;
     this.#longMs = Math.max(forMs, serverLimits.longCommandMs);
     // Tasks that are added during this loop wait for the next turn.
-    let left = this.#waiting.length;
+    let left = tasks.length;
     for (; left > 0 && !this.isOver; left--) {
-      this.#waiting.shift()?.();
+      tasks.shift()?.();
       // Code that awaited `nextTurn` runs first, as far as it can: `nextTick` fires when no promise
       // callback is left.
       await undefined;
       await new Promise<void>((resolve) => process.nextTick(resolve));
     }
-    this.#backlog = left > 0 ? { sinceMs: this.#readMs, otherMs } : undefined;
+    const endedMs = this.#readClock();
+    this.#waitingRunMs = isSending ? undefined : endedMs - beganMs;
+    this.#backlog = left > 0 || hasOthers ? { sinceMs: endedMs, otherMs } : undefined;
     this.#endTurn();
-    if (this.#waiting.length > 0) this.#requestRun();
+    if (this.#hasTasks) this.#requestRun();
   }
 
   #beginTurn(forMs: number): void {

@@ -94,7 +94,9 @@ export class ScriptReplyReader {
     const length = this.#readNumber();
     if (length < 0) return false;
     spendBytes(length * 8);
-    return new LuaTable(Array.from({ length }, () => this.#readValue()));
+    const values: LuaValue[] = [];
+    while (values.length < length) values.push(this.#readValue());
+    return new LuaTable(values);
   }
 
   #readMap(): LuaValue {

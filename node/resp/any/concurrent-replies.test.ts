@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { incarnation } from '../../replication/core/identity.ts';
 import type { ForwardedAnswer } from '../../replication/peers/forwarded-messages.ts';
+import { serverLimits } from '../../runtime/limits.ts';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { type AnyNodes, serveAny } from '../../server/testing/serve-any.ts';
@@ -129,6 +130,26 @@ describe('many long replies at the same time', function () {
     }
     expect(Math.min(...lengths)).to.be.above(valueBytes);
     expect(views).to.equal(20);
+  });
+
+  it('reach their clients before all waiting commands have run', async () => {
+    const { clock, engine, time } = leader.services;
+    let nowMs = clock.monotonicMs();
+    clock.monotonicMs = () => nowMs;
+    let waiting = 0;
+    const runLongCommand = (): void => {
+      nowMs += serverLimits.longCommandMs;
+      waiting--;
+    };
+    const { unpin } = engine;
+    engine.unpin = (address) => {
+      unpin(address);
+      nowMs += serverLimits.longCommandMs;
+      for (; waiting < 1_000; waiting++) time.runLater(runLongCommand);
+    };
+    await using reader = await RawClient.connect(served.ports[0] ?? 0);
+    expect(await runCommand(reader, 'GET', 'a')).to.have.length(valueBytes);
+    expect(waiting).to.be.above(0);
   });
 
   it('are not made for a node that takes no answers, also if the requests have waited', async () => {
