@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { defaultUser, parseUsers, userNamePattern } from '@r-db/proto/users.ts';
+import type { TlsOptions } from '../login.ts';
 import type { ConnectOptions } from '../rdb-client.ts';
 import { RdbError } from '../rdb-error.ts';
 
@@ -33,19 +34,36 @@ export async function chooseLogin(
 }
 
 /**
- * Returns the certificates for TLS: the issuers in the file RDB_CA, or those of the pod. Undefined: the
- * addresses decide whether to use TLS.
+ * Returns the certificates for TLS: the files in RDB_CA, RDB_CERTIFICATE and RDB_KEY, or those of the pod.
+ * Undefined: the addresses decide whether to use TLS. Throws an RdbError if a file is missing.
  */
 export async function chooseCertificates(
   environment: Environment,
 ): Promise<Pick<ConnectOptions, 'tls'>> {
-  const { RDB_CA: ca, RDB_TLS_DIRECTORY: directory } = environment;
-  if (ca) {
-    const issuers = await readFile(ca, 'utf8').catch(({ message }: Error) => {
-      throw new RdbError('INVALID', `can't read the file in RDB_CA: ${message}`);
-    });
-    return { tls: { ca: issuers } };
+  const ca = await readNamedFile(environment, 'RDB_CA');
+  const certificate = await readNamedFile(environment, 'RDB_CERTIFICATE');
+  const key = await readNamedFile(environment, 'RDB_KEY');
+  const found = ca === undefined ? await readPodCertificates(environment) : { tls: { ca } };
+  if (certificate === undefined && key === undefined) return found;
+  if (certificate === undefined || key === undefined) {
+    throw new RdbError('INVALID', 'a client certificate needs both RDB_CERTIFICATE and RDB_KEY');
   }
+  return { tls: { ...found.tls, certificate, key } };
+}
+
+async function readNamedFile(
+  environment: Environment,
+  variable: string,
+): Promise<string | undefined> {
+  const path = environment[variable];
+  if (!path) return undefined;
+  return await readFile(path, 'utf8').catch(({ message }: Error) => {
+    throw new RdbError('INVALID', `can't read the file in ${variable}: ${message}`);
+  });
+}
+
+async function readPodCertificates(environment: Environment): Promise<{ tls?: TlsOptions }> {
+  const { RDB_TLS_DIRECTORY: directory } = environment;
   if (!directory) return {};
   const [authorities = '', certificate = '', key = ''] = await Promise.all(
     ['ca.crt', 'tls.crt', 'tls.key'].map((name) => readText(join(directory, name))),

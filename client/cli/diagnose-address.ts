@@ -15,6 +15,8 @@ export interface AddressDiagnosis {
 /** Both Redis and r_db answer this with a line that begins with `+` or `-`. */
 const pingRequest = '*1\r\n$4\r\nPING\r\n';
 const unknownHost: ReadonlySet<unknown> = new Set(['ENOTFOUND', 'EAI_AGAIN', 'EAI_NONAME']);
+const closedAfterTls =
+  'closes the connection after TLS has begun. If it needs a client certificate, name valid files in RDB_CERTIFICATE and RDB_KEY';
 const rightPort = `rdb needs the gRPC port of a node, ${grpcPort} by default`;
 
 /**
@@ -41,6 +43,11 @@ export function diagnoseAddress(
     };
     const finishForeign = (): void =>
       finish(`${address} does not speak gRPC: ${rightPort}`, { maybeRight: false });
+    // In TLS 1.3, a server rejects the certificate of a client only after the client's handshake.
+    const finishClosed = (): void =>
+      tls === undefined
+        ? finishForeign()
+        : finish(`${address} ${closedAfterTls}`, { maybeRight: false });
     const timer = setTimeout(() => {
       const problem = isConnected ? 'accepts connections, but sends nothing' : 'is not reachable';
       finish(`${address} ${problem}`, { maybeRight: true });
@@ -60,11 +67,11 @@ export function diagnoseAddress(
         finish(`${address} speaks the Redis protocol: ${rightPort}`, { maybeRight: false });
       } else finishForeign();
     });
-    socket.once('close', finishForeign);
+    socket.once('close', finishClosed);
     socket.once('error', ({ code, message }: NodeJS.ErrnoException) => {
       if (isInHandshake) {
         finish(`TLS with ${address} fails: ${message.trim()}`, { maybeRight: false });
-      } else if (isConnected) finishForeign();
+      } else if (isConnected) finishClosed();
       else if (unknownHost.has(code)) {
         finish(`there is no host "${host}": check the name`, { maybeRight: false });
       } else if (code === 'ECONNREFUSED') {

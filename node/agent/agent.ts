@@ -95,7 +95,6 @@ export class Agent implements AsyncDisposable {
   readonly #allStopped = Promise.withResolvers<void>();
   #watch: LeaseWatch | undefined;
   #watchReady = false;
-  #watchReadyMs = 0;
   #lastQuestion = 0;
   #ended: readonly string[] | undefined;
   /** Shards assigned to this node when it started. */
@@ -165,7 +164,6 @@ export class Agent implements AsyncDisposable {
     );
     void this.#watch.ready.then(() => {
       this.#watchReady = true;
-      this.#watchReadyMs = this.#options.scheduler.nowMs();
       this.#assigned = [...this.#leases]
         .filter(([, { assignment }]) => assignment.includes(identity.node))
         .map(([shard]) => shard);
@@ -206,14 +204,13 @@ export class Agent implements AsyncDisposable {
   }
 
   readiness(): Readiness {
-    const { identity, minInSyncReplicas, scheduler } = this.#options;
+    const { identity, minInSyncReplicas } = this.#options;
     const readiness = readinessOf({
       stopping: this.#stopping,
       wasReady: this.#wasReady,
       isolation: this.#isolation.problem,
       nodeLease: this.#nodeLease.state,
       watchReady: this.#watchReady,
-      waitedMs: scheduler.nowMs() - this.#watchReadyMs,
       self: identity,
       minInSyncReplicas: minInSyncReplicas(),
       ended: new Set(this.#ended),

@@ -2,7 +2,6 @@ import type { NodeLeaseContent, ShardLeaseContent } from '@r-db/proto/leases.ts'
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { deriveTopology, nodeId } from './derive-topology.ts';
-import { limits } from './limits.ts';
 import { readinessOf } from './readiness.ts';
 
 const member = (node: string, incarnation = '0000000000000001') => ({ node, incarnation });
@@ -119,7 +118,6 @@ describe('readiness', () => {
     isolation: undefined,
     nodeLease: { kind: 'held' },
     watchReady: true,
-    waitedMs: 0,
     self: member('demo-0'),
     minInSyncReplicas: 1,
     ended: new Set<string>(),
@@ -160,29 +158,6 @@ describe('readiness', () => {
     ]);
     const ended = new Set([`demo-0/${'f'.repeat(16)}`]);
     expect(readinessOf({ ...ready, assigned, ended }).ready).to.equal(true);
-  });
-
-  describe('beside a shard that has had no leader since a restart', () => {
-    const earlier = member('demo-0', 'f'.repeat(16));
-    const other = member('demo-1');
-    const held = { ...shard('demo-1'), inSync: [other, earlier] };
-    const loading = { ...shard(undefined), inSync: [other], recoverFrom: other };
-    const isReady = (leases: ShardLeaseContent[], waitedMs: number = limits.recoveryWaitMs) =>
-      readinessOf({ ...ready, waitedMs, assigned: new Map(leases.entries()) }).ready;
-
-    it('begins after some time, so that clients reach the other shards', () => {
-      for (const stalled of [held, loading]) {
-        expect(isReady([shard('demo-0'), stalled], limits.recoveryWaitMs - 1)).to.equal(false);
-        expect(isReady([shard('demo-0'), stalled])).to.equal(true);
-      }
-    });
-
-    it('does not begin while the node serves nothing, loads a copy or catches up', () => {
-      expect(isReady([held, loading])).to.equal(false);
-      const own = { ...held, leader: undefined, recoverFrom: earlier };
-      expect(isReady([shard('demo-0'), own])).to.equal(false);
-      expect(isReady([shard('demo-0'), loading, shard('demo-1')])).to.equal(false);
-    });
   });
 
   it('explains what the node waits for', () => {
