@@ -132,6 +132,20 @@ describe('time of clients', () => {
     expect(seen).to.equal('C|ssss|C|ssss|C|s|s|');
   });
 
+  it('runs only one long command in a turn, also behind a sent reply', async () => {
+    const { time, pass } = makeTime();
+    let commands = 0;
+    const runCommand = () => pass(laterTurnMsMax - ++commands);
+    for (let count = 0; count < 2; count++) {
+      time.runLater(runCommand);
+      time.sendLater(runCommand);
+    }
+    for (let turn = 1; turn <= 4; turn++) {
+      await new Promise(setImmediate);
+      expect(commands).to.equal(turn);
+    }
+  });
+
   it('makes a returning task wait for another turn', async () => {
     const { time } = makeTime();
     const turns: number[] = [];

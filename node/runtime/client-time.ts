@@ -1,7 +1,8 @@
 /**
  * Limits the time that clients get in one turn of a thread's event loop. Work that does not fit
- * continues in the next turns, in order of arrival. Between two turns, the thread reads messages of
- * other nodes and runs its timers. So client requests delay heartbeats and promises by at most this
+ * continues in the next turns, in order of arrival. Long replies have their own queue (`sendLater`).
+ * Between two turns, the thread reads messages of other nodes and runs its timers.
+ * So client requests delay heartbeats and promises by at most this
  * time. On an overloaded thread, work that has waited gets some more (`runWoken`, `timeForWaiting`).
  */
 import type { Clock } from './clock.ts';
@@ -152,7 +153,8 @@ export class ClientTime {
     const forMs = Math.max(shareMs, Math.min(owedMs, serverLimits.laterTurnMsMax));
     this.#beginTurn(forMs);
     const beganMs = this.#readMs;
-    this.#longMs = Math.max(forMs, serverLimits.longCommandMs);
+    // Commands can follow a sent reply, so the owed time must not allow longer ones.
+    this.#longMs = Math.max(shareMs, serverLimits.longCommandMs);
     // Tasks that are added during this loop wait for the next turn.
     let left = tasks.length;
     for (; left > 0 && !this.isOver; left--) {
