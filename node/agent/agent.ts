@@ -32,7 +32,8 @@ import { KnownNodes } from './known-nodes.ts';
 import { limits } from './limits.ts';
 import { NodeLease, type NodeLeaseState } from './node-lease.ts';
 import { PacedTask } from './paced-task.ts';
-import { type Readiness, readinessOf } from './readiness.ts';
+import type { Readiness } from './readiness.ts';
+import { ReadinessHistory } from './readiness-history.ts';
 import { type RequestMeasure, SharedStore } from './shared-store.ts';
 
 export interface AgentOptions {
@@ -103,7 +104,7 @@ export class Agent implements AsyncDisposable {
   /** The topology without its version, as JSON. */
   #topologyText: string | undefined;
   readonly #topologyUpdate: PacedTask;
-  #wasReady = false;
+  readonly #readiness = new ReadinessHistory();
   #stopping = false;
 
   constructor(options: AgentOptions) {
@@ -204,10 +205,9 @@ export class Agent implements AsyncDisposable {
   }
 
   readiness(): Readiness {
-    const { identity, minInSyncReplicas } = this.#options;
-    const readiness = readinessOf({
+    const { identity, minInSyncReplicas, scheduler } = this.#options;
+    const present = {
       stopping: this.#stopping,
-      wasReady: this.#wasReady,
       isolation: this.#isolation.problem,
       nodeLease: this.#nodeLease.state,
       watchReady: this.#watchReady,
@@ -217,9 +217,8 @@ export class Agent implements AsyncDisposable {
       assigned: new Map(
         (this.#assigned ?? []).map((shard) => [shard, this.#leases.get(shard)] as const),
       ),
-    });
-    this.#wasReady ||= readiness.ready;
-    return readiness;
+    };
+    return this.#readiness.judgeReadiness(present, scheduler.nowMs());
   }
 
   get isIsolated(): boolean {

@@ -2,7 +2,9 @@ import type { NodeLeaseContent, ShardLeaseContent } from '@r-db/proto/leases.ts'
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { deriveTopology, nodeId } from './derive-topology.ts';
+import { limits } from './limits.ts';
 import { readinessOf } from './readiness.ts';
+import { ReadinessHistory } from './readiness-history.ts';
 
 const member = (node: string, incarnation = '0000000000000001') => ({ node, incarnation });
 
@@ -158,6 +160,49 @@ describe('readiness', () => {
     ]);
     const ended = new Set([`demo-0/${'f'.repeat(16)}`]);
     expect(readinessOf({ ...ready, assigned, ended }).ready).to.equal(true);
+  });
+
+  describe('beside a shard that has had no leader since a restart', () => {
+    const { recoveryWaitMs, recoveryCatchUpMs } = limits;
+    const earlier = member('demo-0', 'f'.repeat(16));
+    const other = member('demo-1');
+    const [served, behind] = [shard('demo-0'), shard('demo-1')];
+    const held = { ...behind, inSync: [other, earlier] };
+    const loading = { ...shard(undefined), inSync: [other], recoverFrom: other };
+    /** Starts a node with these Leases. Returns its probe. */
+    const startNode = (first: ShardLeaseContent[]) => {
+      const history = new ReadinessHistory();
+      const isReady = (nowMs: number, leases = first) =>
+        history.judgeReadiness({ ...ready, assigned: new Map(leases.entries()) }, nowMs).ready;
+      expect(isReady(0)).to.equal(false);
+      return isReady;
+    };
+
+    it('begins after some time, so that clients reach the other shards', () => {
+      for (const stalled of [held, loading]) {
+        const isReady = startNode([served, stalled]);
+        expect(isReady(recoveryWaitMs - 1)).to.equal(false);
+        expect(isReady(recoveryWaitMs)).to.equal(true);
+        expect(isReady(10 * recoveryCatchUpMs)).to.equal(true);
+      }
+    });
+
+    it('does not begin while the node serves nothing, loads a copy or catches up', () => {
+      const own = { ...held, leader: undefined, recoverFrom: earlier };
+      expect(startNode([held, loading])(recoveryWaitMs)).to.equal(false);
+      expect(startNode([served, own])(recoveryWaitMs)).to.equal(false);
+      expect(startNode([served, loading, behind])(recoveryWaitMs)).to.equal(false);
+    });
+
+    it('only lasts if the node catches up after the recovery', () => {
+      const isReady = startNode([served, loading]);
+      const endMs = recoveryWaitMs + recoveryCatchUpMs;
+      expect(isReady(recoveryWaitMs)).to.equal(true);
+      expect(isReady(endMs - 1, [served, behind])).to.equal(true);
+      expect(isReady(endMs, [served, behind])).to.equal(false);
+      expect(isReady(endMs, [served, served])).to.equal(true);
+      expect(isReady(endMs, [served, behind])).to.equal(true);
+    });
   });
 
   it('explains what the node waits for', () => {

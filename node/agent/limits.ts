@@ -48,6 +48,8 @@ export const limits = {
    * ready before it has joined an ordinary recovery. Longer: one shard keeps clients from all others.
    */
   recoveryWaitMs: 20_000,
+  /** The time in which it must then copy that shard. Shorter: the Service becomes empty. Longer: a repair begins later. */
+  recoveryCatchUpMs: 180_000,
   /** Time between checks for isolation. A node that reaches a leader is ready again after it. */
   isolationCheckMs: 1_000,
   /** A node stays ready at least this long without a leader, so new connections don't count. */

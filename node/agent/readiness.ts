@@ -1,7 +1,6 @@
 /** Decides whether a node is ready, and explains what it waits for. Pure. */
 
 import { type Member, memberText, type ShardLeaseContent, sameMember } from '@r-db/proto/leases.ts';
-import { limits } from './limits.ts';
 import type { NodeLeaseState } from './node-lease.ts';
 
 export interface Readiness {
@@ -18,8 +17,6 @@ export interface ReadinessInput {
   readonly isolation: string | undefined;
   readonly nodeLease: NodeLeaseState;
   readonly watchReady: boolean;
-  /** Milliseconds since the shard Leases were listed first. */
-  readonly waitedMs: number;
   readonly self: Member;
   /** Copies that must be in sync for a write. */
   readonly minInSyncReplicas: number;
@@ -46,7 +43,7 @@ function reasonsOf(input: ReadinessInput): string[] {
   if (nodeLease.kind === 'superseded') return [`incarnation ${nodeLease.by} has the node's Lease`];
   if (!input.watchReady) return ['the shard Leases were not listed yet'];
   const lacking = new Map<Lack, number[]>(lacks.map((lack) => [lack, []]));
-  for (const [shard, lease] of awaitedShards(input)) {
+  for (const [shard, lease] of input.assigned) {
     const lack = lackOf(lease, input);
     if (lack !== undefined) lacking.get(lack)?.push(shard);
   }
@@ -55,26 +52,6 @@ function reasonsOf(input: ReadinessInput): string[] {
     const shown = shards.slice(0, 5).join(', ');
     return [`${lack}: ${shards.length} shards (${shown}${more(shards.length)})`];
   });
-}
-
-/** One shard that waits for a disk or a person must not keep all pods out of the Service. */
-function awaitedShards({ assigned, self, waitedMs }: ReadinessInput): ReadinessInput['assigned'] {
-  const isServing = assigned
-    .values()
-    .some((lease) => lease?.inSync.some((one) => sameMember(one, self)));
-  if (!isServing || waitedMs < limits.recoveryWaitMs) return assigned;
-  return new Map(
-    [...assigned].filter(([, lease]) => lease === undefined || !needsOtherNodes(lease, self)),
-  );
-}
-
-/** Whether the shard has no living leader, and this node can't change that. */
-function needsOtherNodes({ inSync, recoverFrom }: ShardLeaseContent, self: Member): boolean {
-  if (recoverFrom !== undefined) return recoverFrom.node !== self.node;
-  // A living leader would have removed the earlier process of this node. A single member recovers by itself.
-  return (
-    inSync.length > 1 && inSync.some((one) => one.node === self.node && !sameMember(one, self))
-  );
 }
 
 const lacks = ['no leader yet', 'not in sync', 'too few replicas in sync for writes'] as const;

@@ -193,12 +193,14 @@ function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rol
     !isReady(node.pod) && keepsVolume(observed, node, template);
   const hasStarted = ({ pod, lease }: ObservedNode): boolean =>
     pod !== undefined && lease?.content?.podUid === pod.metadata.uid;
+  const isLoading = ({ name }: ObservedNode): boolean =>
+    observed.shards.values().some(({ content }) => content?.recoverFrom?.node === name);
   const affected = outdated.filter((node) => !node.isLeaving || isStranded(node));
   if (!fresh.every(hasStarted)) return undefined;
-  // While old pods serve, one that has started can still become ready by itself.
+  // While old pods serve, one that has started can still become ready by itself. But a load can need the new template.
   const stranded = affected.every(isStranded)
     ? affected
-    : affected.filter((node) => isStranded(node) && !hasStarted(node));
+    : affected.filter((node) => isStranded(node) && (!hasStarted(node) || isLoading(node)));
   return stranded.find((node) => !isSpare(observed, node.name) && !runsEligible(observed, node));
 }
 
