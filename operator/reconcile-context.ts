@@ -173,8 +173,8 @@ export interface Findings {
   readonly heldEligible: Set<number>;
   /** The node whose stored copy continues if a person accepts the loss, by held shard. */
   readonly heldCopies: Map<number, string>;
-  /** The same for the shards whose chosen copy is on a failing disk. */
-  readonly substituteCopies: Map<number, string>;
+  /** By shard: the writer of a chosen copy whose disk fails, and the node with the next best copy. */
+  readonly blockedCopies: Map<number, { readonly writer: string; readonly substitute: string }>;
   /** Nodes that have not read their volumes, although held shards may continue with these. */
   readonly missingVolumes: Set<string>;
   /** Lost shards that still wait for the volumes of their members. */
@@ -225,7 +225,7 @@ export function newFindings(): Findings {
     answeringEligible: new Set(),
     heldEligible: new Set(),
     heldCopies: new Map(),
-    substituteCopies: new Map(),
+    blockedCopies: new Map(),
     missingVolumes: new Set(),
     awaitedVolumes: new Map(),
     outdatedShards: new Set(),

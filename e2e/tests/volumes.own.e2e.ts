@@ -114,9 +114,9 @@ describe('all nodes with volumes end', function volumes() {
       });
       const degraded = 'jsonpath={.status.conditions[?(@.type=="Degraded")].message}';
       let command: string | undefined;
-      await waitUntil('Degraded names the way out for one shard', againMs, async () => {
+      await waitUntil('Degraded names the way out', againMs, async () => {
         const message = await kubectl('get', 'rdb', '-n', namespace, name, '-o', degraded);
-        command = /kubectl (.*accept-data-loss=\d+)$/m.exec(message)?.[1];
+        command = /kubectl (.*accept-data-loss=\S+)$/m.exec(message)?.[1];
         return command !== undefined;
       });
       const pods = [`pod/${name}-1`, `pod/${name}-2`];
@@ -130,6 +130,12 @@ describe('all nodes with volumes end', function volumes() {
     }
     await waitUntilInSync(stored);
     expect(await rdb('get', 'last')).to.contain('older');
+    await waitUntil('the acceptance is removed', againMs, async () => {
+      const path = 'jsonpath={.metadata.annotations}';
+      return !(await kubectl('get', 'rdb', '-n', namespace, name, '-o', path)).includes(
+        'accept-data-loss',
+      );
+    });
   });
 
   it(`killed at once, ${kills} times: no acknowledged write is lost`, async () => {

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
+import type { Figures } from '../reconcile-context.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
 const nodes = ['demo-0', 'demo-1', 'demo-2'];
@@ -304,6 +305,61 @@ describe('shards with stored copies', () => {
     await world.settle();
     expect(kubernetes.copies.losses).to.deep.equal([]);
     expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+  });
+
+  describe('if the node with the best copies can not load them', () => {
+    const blockFirstNode = (): void => {
+      const { copies, unresolved } = world.kubernetes;
+      const [report, recover] = [copies.report.bind(copies), copies.recover.bind(copies)];
+      copies.recover = (shard, source, self) =>
+        self.node !== 'demo-0' && recover(shard, source, self);
+      copies.report = (node, ...others) =>
+        report(node, ...others).map(({ storedCopy = [], ...replica }) => ({
+          ...replica,
+          storedCopy: storedCopy.map((name) =>
+            node === 'demo-0' ? name : { ...name, sequence: 1 },
+          ),
+        }));
+      unresolved.add('demo-0');
+    };
+    const followAdvice = async (): Promise<void> => {
+      const [, value = ''] =
+        /accept-data-loss=(\S+)/.exec(`${world.condition('Degraded')?.message}`) ?? [];
+      world.annotate({ [annotations.acceptDataLoss]: value });
+      await world.settle();
+    };
+
+    for (const end of ['restartContainer', 'removePod'] as const) {
+      it(`continue with others after the command of the condition (${end})`, async () => {
+        await start(3);
+        const figures = {
+          ...(world.figures() as Figures),
+          failingStartingNodes: new Set(['demo-0']),
+        };
+        world.figures = () => figures;
+        blockFirstNode();
+        for (const node of nodes) world.kubernetes[end](node);
+        await world.settle();
+        if (end === 'removePod') await followAdvice();
+        expect(world.reasonOf('Degraded')).to.equal('DiskFailing');
+        expect(generations()).to.deep.equal([1, 1, 1, 1, 1, 1]);
+        await followAdvice();
+        expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+        expect(world.cluster.metadata.annotations ?? {}).not.to.have.property(
+          annotations.acceptDataLoss,
+        );
+      });
+    }
+
+    it('get a new template for it, although other pods are ready', async () => {
+      await start(3);
+      blockFirstNode();
+      for (const node of nodes) world.kubernetes.restartContainer(node);
+      await world.settle();
+      world.editSpec({ resources: { limits: { memory: '2Gi' } } });
+      await world.settle();
+      expect(messageOf('ReplacingNode')).to.contain('Deleting pod demo-0');
+    });
   });
 
   for (const isKnown of [true, false]) {

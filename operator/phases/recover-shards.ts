@@ -64,8 +64,13 @@ export async function recoverShards(context: Context): Promise<void> {
       for (const node of missing) findings.missingVolumes.add(node);
     }
     if (recovery.kind === 'recover') {
-      const { substitute } = recovery;
-      if (substitute) findings.substituteCopies.set(loss.shard, substitute.member.node);
+      const { copy, substitute } = recovery;
+      if (substitute !== undefined) {
+        findings.blockedCopies.set(loss.shard, {
+          writer: memberText(copy.member),
+          substitute: substitute.member.node,
+        });
+      }
       const result = await recoverShard(context, loss, recovery);
       if (result !== 'undecided') findings.chosenCopies.add(loss.shard);
       if (result === 'written') recovered.push({ ...recovery, shard: loss.shard });
@@ -124,6 +129,7 @@ function planShard(
     ...{ content, copies, silentMs, totalLoss },
     failingDisks: context.figures && nodesWithFailingDisks(context.figures),
     isAccepted: acceptance.shards.has(loss.shard),
+    givenUpWriters: acceptance.writers,
     // The wait also begins again after a fault that has forced `Hold`.
     waitedMs: measureMs('volumes', `${totalLoss} lacks ${unreadVolumes({ content, copies })}`),
   });
@@ -142,7 +148,13 @@ function planShard(
  * True if nobody has seen the end of a member. That doesn't matter if the shard has never run in this
  * cluster, because its members are then processes of the deleted cluster whose volumes it adopts.
  */
-function mayStillServe({ cluster }: Context, { cause }: Loss, content: ShardLeaseContent): boolean {
+function mayStillServe(
+  { cluster, acceptance }: Context,
+  { cause }: Loss,
+  content: ShardLeaseContent,
+): boolean {
+  // The first choice has decided that. A second acceptance would replace the one that gives up the chosen copy.
+  if (content.recoverFrom && acceptance.writers.has(memberText(content.recoverFrom))) return false;
   const adopts = cluster.metadata.annotations?.[annotations.adoptVolumes] !== undefined;
   const hasNeverRun = content.leader === undefined && content.lastFailover === undefined;
   return cause === 'PodVanished' && !(adopts && hasNeverRun && isNewCluster(cluster));

@@ -159,20 +159,15 @@ export async function saveReportedGenerations(
  * loss still needs it stay in the annotation.
  */
 export async function removeFulfilledAcceptance(context: Context): Promise<RDbCluster> {
-  const { acceptance, cluster, tools, findings } = context;
+  const { cluster, tools, findings } = context;
   const { [annotations.acceptDataLoss]: word = '', ...others } = cluster.metadata.annotations ?? {};
   const open = shardsToAccept(context);
-  const used = [...acceptance.shards].filter((shard) => !open.includes(shard));
-  if (acceptance.templateHash === undefined ? used.length === 0 : !isReplaced(context)) {
-    return cluster;
-  }
+  const message = describeFulfilment(context, open);
+  if (message === undefined) return cluster;
   await tools.events.record(cluster, {
     reason: 'DataLossAccepted',
     type: 'Normal',
-    message:
-      acceptance.templateHash === undefined
-        ? `The loss of shards ${rangesText(used)} was accepted, and none of them waits for a person now`
-        : `The loss of data was accepted, and every node has template ${acceptance.templateHash} now`,
+    message,
     occasion: `${word} ${cluster.metadata.generation} ${cluster.metadata.resourceVersion}`,
   });
   const left = open.length === 0 ? {} : { [annotations.acceptDataLoss]: rangesText(open) };
@@ -184,6 +179,23 @@ export async function removeFulfilledAcceptance(context: Context): Promise<RDbCl
     tools.api.replace(resourceTypes.RDbCluster, asObject(changed)),
   );
   return written === undefined || findings.forbidden.length > 0 ? cluster : asCluster(written);
+}
+
+/** Returns undefined while the whole acceptance is needed. `open`: the shards that still need it. */
+function describeFulfilment(context: Context, open: readonly number[]): string | undefined {
+  const { shards, writers, templateHash } = context.acceptance;
+  if (templateHash !== undefined) {
+    if (!isReplaced(context)) return undefined;
+    return `The loss of data was accepted, and every node has template ${templateHash} now`;
+  }
+  if (writers.size > 0) {
+    const leases = [...context.observed.shards.values()];
+    if (leases.some(({ content }) => content?.recoverFrom !== undefined)) return undefined;
+    return `The loss of the last writes of ${namesText([...writers])} was accepted, and no shard waits for a stored copy now`;
+  }
+  const used = [...shards].filter((shard) => !open.includes(shard));
+  if (used.length === 0) return undefined;
+  return `The loss of shards ${rangesText(used)} was accepted, and none of them waits for a person now`;
 }
 
 /**

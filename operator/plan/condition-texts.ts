@@ -102,13 +102,14 @@ export function heldText(context: Context): string {
   return linesText(texts);
 }
 
-export function substitutesText(context: Context): string {
-  const { substituteCopies } = context.findings;
-  const shards = rangesText([...substituteCopies.keys()]);
-  const nodes = [...new Set(substituteCopies.values())].sort();
+export function blockedCopiesText(context: Context): string {
+  const { blockedCopies } = context.findings;
+  const listAll = (field: 'writer' | 'substitute'): string[] =>
+    [...new Set(blockedCopies.values().map((copy) => copy[field]))].sort();
   return (
-    `Shards ${shards} wait, because only these volumes have their last writes. Make room, or repair the disks. ` +
-    `To lose these writes, and continue with the older copies of ${namesText(nodes)}: ${acceptCommand(context, shards)}`
+    `Shards ${rangesText([...blockedCopies.keys()])} wait, because only these volumes have their last writes. Make room, or repair the disks. ` +
+    `To lose these writes, and continue with the older copies of ${namesText(listAll('substitute'))}: ` +
+    acceptCommand(context, listAll('writer').join())
   );
 }
 

@@ -6,14 +6,22 @@ import type { RDbCluster } from '../rdbcluster.ts';
 export interface Acceptance {
   /** Shards whose loss is accepted. */
   readonly shards: ReadonlySet<number>;
+  /** The writers of stored copies whose last writes may be lost, as `memberText`. */
+  readonly writers: ReadonlySet<string>;
   /** Hash of the pod template for which nodes may be replaced. */
   readonly templateHash: string | undefined;
   /** Why the annotation is invalid. Undefined if it is valid or missing. */
   readonly problem: string | undefined;
 }
 
-const noAcceptance: Acceptance = { shards: new Set(), templateHash: undefined, problem: undefined };
+const noAcceptance: Acceptance = {
+  shards: new Set(),
+  writers: new Set(),
+  templateHash: undefined,
+  problem: undefined,
+};
 const hashPattern = /^[0-9a-f]{12}$/;
+const writerPattern = /^[a-z0-9-]+\/[0-9a-f]{16}$/;
 const rangePattern = /^(\d{1,4})(?:-(\d{1,4}))?$/;
 
 export function readAcceptance(
@@ -23,9 +31,13 @@ export function readAcceptance(
   const text = cluster.metadata.annotations?.[annotations.acceptDataLoss]?.trim();
   if (text === undefined) return noAcceptance;
   if (hashPattern.test(text)) return { ...noAcceptance, templateHash: text };
+  const parts = text.split(',').map((part) => part.trim());
+  if (parts.every((part) => writerPattern.test(part))) {
+    return { ...noAcceptance, writers: new Set(parts) };
+  }
   const shards = new Set<number>();
-  for (const part of text.split(',')) {
-    const match = rangePattern.exec(part.trim());
+  for (const part of parts) {
+    const match = rangePattern.exec(part);
     const from = Number(match?.[1]);
     const to = Number(match?.[2] ?? match?.[1]);
     if (match === null || from > to || to >= shardCount) {
@@ -39,6 +51,6 @@ export function readAcceptance(
 function describeProblem(text: string, shards: number): string {
   return (
     `annotation ${annotations.acceptDataLoss} is ${JSON.stringify(text.slice(0, 80))}: it must contain ` +
-    `shards from 0 to ${shards - 1}, such as 3,7-9, or the hash of a pod template that a message names`
+    `shards from 0 to ${shards - 1}, such as 3,7-9, or the hash of a pod template or the stored copies that a message names`
   );
 }

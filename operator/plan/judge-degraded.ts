@@ -10,12 +10,12 @@ import { limits } from '../limits.ts';
 import type { Failover } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import {
+  blockedCopiesText,
   faultText,
   foreignVolumesText,
   heldText,
   nodesText,
   outdatedLeasesText,
-  substitutesText,
 } from './condition-texts.ts';
 import { cutOffText } from './cut-off-nodes.ts';
 import { deletedClaimsText } from './deleted-claims.ts';
@@ -52,7 +52,7 @@ export function judgeDegraded(
   // A failing disk keeps a restarted pod from becoming ready, so the cause comes first.
   const disks = failingDisksText(context);
   if (disks !== undefined) faults.push(['DiskFailing', disks]);
-  if (findings.substituteCopies.size > 0) faults.push(['DiskFailing', substitutesText(context)]);
+  if (findings.blockedCopies.size > 0) faults.push(['DiskFailing', blockedCopiesText(context)]);
   const unhealthy = nodesText(context, 'NodesUnhealthy');
   if (unhealthy !== '') faults.push(['NodesUnhealthy', unhealthy]);
   const cutOff = cutOffText(context);

@@ -1,4 +1,5 @@
 import type { StoredCopyName } from '@r-db/proto/choose-copy.ts';
+import { memberText } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from '../limits.ts';
@@ -65,11 +66,13 @@ describe('the plan of a recovery', () => {
       failingDisks: ['demo-0'],
     });
 
-    it('names the next best copy, and takes it only after an acceptance', () => {
+    const givenUpWriters = new Set([memberText(long.member)]);
+
+    it('names the next best copy, and takes it only if a person gives up the best', () => {
       for (const totalLoss of ['Hold', 'Reset'] as const) {
         const waiting = { ...after(long), totalLoss, waitedMs: limits.volumesMs };
         expect(plan([long, outside, short], waiting)).to.include({ copy: long, substitute: short });
-        expect(plan([long, outside, short], { ...waiting, isAccepted: true })).to.deep.equal({
+        expect(plan([long, outside, short], { ...waiting, givenUpWriters })).to.deep.equal({
           kind: 'recover',
           copy: short,
           missing: ['demo-0'],
@@ -82,10 +85,16 @@ describe('the plan of a recovery', () => {
       expect(plan([long, short], { ...after(short), failingDisks: [] })).to.include({ copy: long });
     });
 
-    it('keeps the copy if the acceptance is older than its choice, or if there is no other', () => {
-      const accepted = { ...after(long), isAccepted: true };
-      expect(plan([long, short], { ...accepted, content })).to.include({ copy: long });
-      expect(plan([long, 'demo-1'], accepted)).to.include({ copy: long });
+    it('follows the person also while the state of the disk is unknown', () => {
+      for (const chosen of [long, short]) {
+        const unknown = { ...after(chosen), failingDisks: undefined, givenUpWriters };
+        expect(plan([long, short], unknown)).to.include({ copy: short });
+      }
+    });
+
+    it('keeps the copy after the acceptance that has chosen it, or if there is no other', () => {
+      expect(plan([long, short], { ...after(long), isAccepted: true })).to.include({ copy: long });
+      expect(plan([long, 'demo-1'], { ...after(long), givenUpWriters })).to.include({ copy: long });
     });
   });
 

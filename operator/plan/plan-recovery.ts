@@ -6,12 +6,12 @@
  * - **Some have not:** wait for them, because the best copy may be theirs. After some time, `Reset`
  *   takes the best known copy, and `Hold` waits for a person.
  * - **A person accepts the loss:** the best copy that is known continues, even one outside the set.
- * - **Only a failing disk has the best copy:** the shard waits for that disk, until a person accepts the loss.
+ * - **Only a failing disk has the best copy:** the shard waits for that disk, until a person gives up that copy.
  * - **The Lease is older than a copy:** somebody has restored an old state of the API server. Its set
  *   proves nothing, so only the newest copy of all nodes can continue (rule: recover-by-old-lease).
  */
 import { chooseCopy, type StoredCopyName } from '@r-db/proto/choose-copy.ts';
-import { type ShardLeaseContent, sameMember } from '@r-db/proto/leases.ts';
+import { memberText, type ShardLeaseContent, sameMember } from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
 import type { TotalLoss } from '../rdbcluster.ts';
 
@@ -29,6 +29,8 @@ export interface RecoveryInput {
   readonly totalLoss: TotalLoss;
   /** A person has accepted the loss of this shard. */
   readonly isAccepted: boolean;
+  /** A person has given up the last writes of these members. `isAccepted` can be meant to keep their copies. */
+  readonly givenUpWriters?: ReadonlySet<string>;
   /** Milliseconds for which the nodes of `unreadVolumes` have been missing. */
   readonly waitedMs: number;
 }
@@ -49,7 +51,7 @@ export type Recovery =
       readonly kind: 'recover';
       readonly copy: StoredCopyName;
       readonly missing: readonly string[];
-      /** The disk of `copy` fails. This older copy continues if a person accepts the loss. */
+      /** The disk of `copy` fails. This older copy continues if a person gives it up. */
       readonly substitute?: StoredCopyName;
     }
   | { readonly kind: 'wait'; readonly forMs: number; readonly volumes?: AwaitedVolumes }
@@ -64,19 +66,18 @@ export type Recovery =
 
 export function planRecovery(input: RecoveryInput): Recovery {
   const recovery = planBestCopy(input);
-  if (recovery.kind !== 'recover' || !isOnFailingDisk(input, recovery.copy)) return recovery;
-  const usable = sortByPreference(input).filter((name) => !isOnFailingDisk(input, name));
+  if (recovery.kind !== 'recover') return recovery;
+  const { copy, missing } = recovery;
+  const isGivenUp = input.givenUpWriters?.has(memberText(copy.member)) === true;
+  if (!isGivenUp && !isOnFailingDisk(input, copy)) return recovery;
+  const usable = sortByPreference(input).filter(
+    (name) => name.member.node !== copy.member.node && !isOnFailingDisk(input, name),
+  );
   const [substitute] = usable.toSorted(newestFirst);
   if (substitute === undefined) return recovery;
-  const isChosen = ({ member }: StoredCopyName) => sameMember(input.content.recoverFrom, member);
-  // An acceptance from before the choice was meant for another loss.
-  const isGivenUp = usable.some(isChosen) || (input.isAccepted && isChosen(recovery.copy));
-  if (!isGivenUp) return { ...recovery, substitute };
-  return {
-    kind: 'recover',
-    copy: substitute,
-    missing: [...recovery.missing, recovery.copy.member.node],
-  };
+  const isLoading = usable.some(({ member }) => sameMember(input.content.recoverFrom, member));
+  if (!isGivenUp && !isLoading) return { ...recovery, substitute };
+  return { kind: 'recover', copy: substitute, missing: [...missing, copy.member.node] };
 }
 
 const isOnFailingDisk = ({ failingDisks }: RecoveryInput, { member }: StoredCopyName): boolean =>
