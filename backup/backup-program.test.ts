@@ -95,6 +95,23 @@ describe('docs/backup.md', function () {
     expect(ran.code).to.equal(1);
   });
 
+  it('warns of the keys that a smaller cache evicts', async () => {
+    const keys = Array.from({ length: 800 }, (_, index) => `cached:${index}`);
+    for (const key of keys) await redis.set(key, 'x'.repeat(100_000));
+    await run('rdb backup create ./large');
+    await redis.del(keys);
+    const [other] = (await freePorts(1)) as [NodePorts];
+    const settings = {
+      RDB_MEMORY_LIMIT: '512Mi',
+      RDB_MEMORY_BUDGET_PERCENT: '13',
+      RDB_WHEN_FULL: 'EvictLRU',
+    };
+    await using _ = await startLocalCluster({ ports: [other], settings });
+    const ran = await run(`rdb backup restore ./large --addresses 127.0.0.1:${other.grpc}`);
+    expect(ran.out, ran.err).to.match(/^warning: \d+ keys are missing: the cluster has evicted/m);
+    expect(ran.code).to.equal(0);
+  });
+
   it('encrypts with a key file, which the restore needs', async () => {
     const [, create = ''] = /^(rdb backup create .*--key-file .*)$/m.exec(page) ?? [];
     writeFileSync(join(folder, 'backup.key'), `${'k'.repeat(44)}\n`);

@@ -5,6 +5,7 @@ import { exitAfterOutput } from '@r-db/client/cli/exit-after-output.ts';
 import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
+import { evicted } from '@r-db/client/import/import-report.ts';
 import { chooseAccess, parseTarget } from '@r-db/client/login.ts';
 import { type Client, connect } from '@r-db/client/rdb-client.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
@@ -79,10 +80,15 @@ async function restore(
   { store, key, replaces, backup: named }: BackupArguments,
 ): Promise<void> {
   const backup = named ?? (await newestBackup(store));
-  if (!replaces) await requireEmpty(openWriter);
+  await using cluster = await openWriter(() => undefined);
+  if (!replaces) await requireEmpty(cluster);
+  await cluster.evictions.countNewEvictions();
   const { signal } = stop;
   const { keys, problems } = await restoreBackup({ store, backup, key, openWriter, signal });
   print(`${keys} keys restored from ${backup}`);
+  // The backup of a full cache can be slightly too large. That must not keep its Service closed.
+  const evictions = await cluster.evictions.countNewEvictions();
+  if (evictions > 0) print(`warning: ${evictions} keys are missing: ${evicted}`);
   const [first] = problems;
   if (first === undefined) return;
   const refused = problems.reduce((sum, { count }) => sum + count, 0);
@@ -91,8 +97,7 @@ async function restore(
   );
 }
 
-async function requireEmpty(openWriter: OpenWriter): Promise<void> {
-  await using writer = await openWriter(() => undefined);
+async function requireEmpty(writer: ClusterWriter): Promise<void> {
   const keys = await writer.countKeys();
   if (keys === 0) return;
   throw new BackupError(

@@ -94,6 +94,7 @@ async function importFile(file: string, { client, context, report }: Import): Pr
   await using writer = await openWriter(client, context, report);
   await importKeys(reader, { writer, report, replaces: context.args.flag('replace'), name });
   if (await hasFurtherData(reader)) report.addProblem(laterWrites);
+  report.addEvictions(await writer.evictions.countNewEvictions());
 }
 
 async function importLive(url: string, { client, context, report }: Import): Promise<void> {
@@ -225,6 +226,7 @@ async function openWriter(
     report.hasBegun = args.flag('flush');
     if (args.flag('flush')) await writer.deleteAllKeys();
     const keys = args.flag('replace') ? 0 : await writer.countKeys();
+    await writer.evictions.countNewEvictions();
     report.hasBegun ||= keys === 0;
     if (keys === 0) return writer;
     const choice = '--flush deletes them first, and --replace only replaces those with equal names';

@@ -9,6 +9,7 @@ import { type RedisAddress, RedisConnection } from '../redis/redis-connection.ts
 import { ReplyError } from '../redis/reply-parser.ts';
 import { delay } from '../retry-delay.ts';
 import { CompressionPace } from './compression-pace.ts';
+import { EvictionCounter } from './eviction-counter.ts';
 import { connectionsPerNode, databases, defaultValueBytesMax, nodesPollMs } from './limits.ts';
 import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
 
@@ -43,6 +44,7 @@ export class ClusterWriter implements AsyncDisposable {
   readonly #pace: CompressionPace;
   readonly #removed = new WeakSet<Buffer>();
   #failure: RdbError | undefined;
+  readonly evictions: EvictionCounter;
   /** The longest value that the cluster accepts. */
   valueBytesMax = defaultValueBytesMax;
 
@@ -59,6 +61,10 @@ export class ClusterWriter implements AsyncDisposable {
     this.#options = options;
     const ofNodes = [...nodes.values()].map((node) => node.map(({ redis }) => redis));
     this.#pace = new CompressionPace(ofNodes, options.signal);
+    this.evictions = new EvictionCounter(
+      ofNodes.flatMap((node) => node.slice(0, 1)),
+      options.timeoutMs,
+    );
   }
 
   /** Connects to all nodes that answer. Rejects with UNAVAILABLE if none does. */

@@ -45,6 +45,7 @@ export async function followServer(
   progress.hasSentinels = await hasSentinels(source);
   const expiring = new ExpiringKeys();
   await link.copyAll((reader) => importKeys(reader, { ...options, name: source.name, expiring }));
+  report.addEvictions(await writer.evictions.countNewEvictions());
   await using cluster = await writer.connectAgain();
   const { valueBytesMax } = writer;
   const stream = new StreamWriter({ cluster, source, report, expiring, replaces, valueBytesMax });
@@ -107,6 +108,7 @@ async function measureLag(
 }
 
 interface TakeOver {
+  readonly writer: ClusterWriter;
   readonly report: ImportReport;
   readonly address: RedisAddress;
   readonly cutOver: CutOver;
@@ -119,7 +121,7 @@ interface TakeOver {
 
 /** Pauses writes at the source, waits for the last one, and compares some keys. */
 async function takeOver(options: TakeOver): Promise<void> {
-  const { address, source, cluster, stream, progress, cutOver, signal, report } = options;
+  const { address, source, cluster, stream, progress, cutOver, signal, report, writer } = options;
   while (progress.lagBytes === undefined || progress.lagBytes > lagBytesMax) {
     await wait(offsetPollMs, undefined, { signal });
   }
@@ -146,8 +148,11 @@ async function takeOver(options: TakeOver): Promise<void> {
   await stream.copyPostponedKeys();
   progress.lagBytes = 0;
   progress.commands = stream.commands;
-  progress.comparedKeys = await compareSamples(source, cluster, (name) =>
-    report.canBeMissing(name),
+  report.addEvictions(await writer.evictions.countNewEvictions());
+  progress.comparedKeys = await compareSamples(
+    source,
+    cluster,
+    (name) => report.hasEvictions || report.canBeMissing(name),
   );
   progress.phase = 'done';
 }

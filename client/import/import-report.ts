@@ -6,6 +6,9 @@ import { ownedByModule } from './rdb-values.ts';
 
 export const wrongDatabase = `the database must be from 0 to ${databases - 1}`;
 
+export const evicted =
+  'the cluster has evicted keys for lack of memory, so collections can be incomplete: give it more memory, and begin again';
+
 export interface Problem {
   readonly reason: string;
   /** Number of keys, or of other things outside of keys. */
@@ -93,6 +96,16 @@ export class ImportReport {
   canBeTooLong(name: string): boolean {
     const reason = this.missing.get(name);
     return reason !== undefined && reason !== wrongDatabase && !reason.endsWith(ownedByModule);
+  }
+
+  /** Nobody knows the names of evicted keys. */
+  get hasEvictions(): boolean {
+    return this.#problems.has(evicted);
+  }
+
+  addEvictions(added: number): void {
+    const count = added + (this.#problems.get(evicted)?.count ?? 0);
+    if (count > 0) this.#problems.set(evicted, { reason: evicted, count, example: undefined });
   }
 
   /** Reports data outside of keys. */

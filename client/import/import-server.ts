@@ -31,11 +31,12 @@ export async function importMasters(
   masters: readonly Master[],
   options: ServerImportOptions,
 ): Promise<void> {
-  const { report } = options;
+  const { report, writer } = options;
   const hasOtherMasters = masters.length > 1;
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
   const cutOver = new CutOver(options.cutOver, masters.length, async () => {
+    report.addEvictions(await writer.evictions.countNewEvictions());
     while (report.needsAcceptance) {
       if (report.acceptsMissing === false) throw missingDataError();
       await wait(cutOverPollMs, undefined, { signal });
@@ -90,6 +91,7 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
   try {
     if (link !== undefined) return await followServer(master, link, options);
     await scanServer(master, options);
+    options.report.addEvictions(await options.writer.evictions.countNewEvictions());
     // The other masters need not wait for this one, and it has nothing to wait for.
     options.cutOver.countMaster();
   } catch (error) {

@@ -61,6 +61,7 @@ describe('an import of several masters', function () {
     const writer = {
       ...{ write: async () => undefined, settle: async () => undefined },
       valueBytesMax: 1024,
+      evictions: { countNewEvictions: async () => 0 },
       connectAgain: () => RedisConnection.open(open(target), { timeoutMs: 10_000, signal }),
     } as unknown as ClusterWriter;
     const options = { writer, report: new ImportReport(), replaces: false, timeoutMs: 10_000 };
@@ -91,7 +92,10 @@ describe('an import of several masters', function () {
     });
     const { hostname: host, port } = new URL(source.url);
     const report = new ImportReport();
-    const writer = { settle: async () => undefined } as unknown as ClusterWriter;
+    const writer = {
+      settle: async () => undefined,
+      evictions: { countNewEvictions: async () => 0 },
+    } as unknown as ClusterWriter;
     await importMasters([{ host, port: Number(port) }], {
       ...{ writer, report, replaces: false, timeoutMs: 10_000, signal },
       // Nobody presses Enter.
@@ -160,6 +164,7 @@ describe('an import of several masters', function () {
       const options = { report: new ImportReport(), replaces: false, timeoutMs: 10_000, signal };
       const writer = {
         ...{ write: async () => undefined, settle: async () => undefined },
+        evictions: { countNewEvictions: async () => 0 },
         connectAgain: () => RedisConnection.open(addressOf(target), options),
       } as unknown as ClusterWriter;
       const masters = await findMasters(addressOf(source), options);
@@ -187,6 +192,7 @@ describe('an import of several masters', function () {
       const options = { report: new ImportReport(), replaces: false, timeoutMs: 10_000, signal };
       const writer = {
         ...{ write: async () => undefined, settle: async () => undefined },
+        evictions: { countNewEvictions: async () => 0 },
         connectAgain: () => RedisConnection.open(addressOf(target), options),
       } as unknown as ClusterWriter;
       const failure = await importMasters([one, other].map(addressOf), {
