@@ -208,6 +208,26 @@ describe('administrators', function administrators() {
     await ready('drained');
   });
 
+  it('drain a host with two pods that can start nowhere else, but no second one', async () => {
+    await makeCluster(namespace, 'pairs', {
+      ...small,
+      nodes: 6,
+      scheduling: { spread: 'Required' },
+    });
+    const drain = (host: string, seconds: number) =>
+      tryKubectl([
+        ...['drain', host, '--pod-selector=rdb.dev/cluster=pairs'],
+        ...['--delete-emptydir-data', `--timeout=${seconds}s`],
+      ]);
+    const drained = await drain('n3', 60);
+    expect(drained.code, drained.stderr).to.equal(0);
+    expect((await drain('n2', 10)).code).not.to.equal(0);
+    const hosts = (await nodePods(namespace, 'pairs')).flatMap(({ spec }) => spec.nodeName ?? []);
+    expect(hosts.sort()).to.deep.equal(['n1', 'n1', 'n2', 'n2']);
+    await kubectl('uncordon', 'n2', 'n3');
+    await ready('pairs');
+  });
+
   it('can not drain the last copy in sync while two ready nodes are cut apart', async () => {
     await makeCluster(namespace, 'apart', { ...small, nodes: 2, replicationFactor: 2 });
     const pods = await nodePods(namespace, 'apart');

@@ -97,6 +97,30 @@ describe('evictions', () => {
     expect(most()).to.equal(1);
   });
 
+  it('continue on a drained host whose first pod does not return, if others have the shards', async () => {
+    const { kubernetes } = world;
+    world.create({ nodes: 6, replicationFactor: 3 });
+    await world.settle();
+    const hostOf = (pod: string) => String(world.get(resourceTypes.Pod, pod).spec?.['nodeName']);
+    expect(hostOf('demo-3')).to.equal(hostOf('demo-0'));
+    kubernetes.breakPod('demo-0');
+    await world.settle();
+    expect(selector()).not.to.contain('demo-');
+    kubernetes.cordonedHosts.add(hostOf('demo-0'));
+    await world.settle();
+    expect(selector()).to.contain('["demo-3"]');
+    expect(most()).to.equal(1);
+    expect(world.condition('Evictable')?.message).to.contain('Only demo-3 can be evicted');
+    // Two drains could evict two copies of a shard at the same moment.
+    kubernetes.cordonedHosts.add(hostOf('demo-1'));
+    await world.settle();
+    expect(selector()).not.to.contain('demo-');
+    kubernetes.cordonedHosts.delete(hostOf('demo-1'));
+    for (const pod of ['demo-1', 'demo-4']) kubernetes.breakPod(pod);
+    await world.settle();
+    expect(selector()).not.to.contain('demo-');
+  });
+
   it('wait while no shard can spare a copy, and name the missing nodes', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

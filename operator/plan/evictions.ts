@@ -40,9 +40,34 @@ export function planEvictions(context: Context): Evictions {
   const { observed, resolved } = context;
   if (findCutOffNodes(context).length > 0) return { maxUnavailable: 0, blockers: [], shards: [] };
   const hasOneCopy = observed.cluster.spec.replicationFactor === 1;
-  return hasOneCopy && remainingNodes(observed).length > 1
-    ? planEvictionsOfOnlyCopies(context)
-    : planEvictionsOfCopies(observed, resolved);
+  if (hasOneCopy && remainingNodes(observed).length > 1) return planEvictionsOfOnlyCopies(context);
+  const evictions = planEvictionsOfCopies(observed, resolved);
+  if (evictions.shards.length === 0) return evictions;
+  const exempt = new Set([...(evictions.exempt ?? []), ...findSpareDrainedNodes(context)]);
+  return { ...evictions, exempt: [...exempt] };
+}
+
+/**
+ * The first pod of a drained host may only be able to return to that host, so the others must not wait for it.
+ * Only copies on hosts without a cordon count. Then all of these pods can go at the same moment.
+ */
+function findSpareDrainedNodes(context: Context): string[] {
+  const { observed, resolved } = context;
+  const drained = nodesOnCordonedHosts(context)
+    .filter(({ pod }) => isReady(pod))
+    .map(({ name }) => name);
+  if (drained.length === 0) return [];
+  const copies = copiesOf(observed);
+  const needed = neededCopies(observed, resolved.minInSyncReplicas);
+  const holders = Array.from({ length: observed.shardCount }, (_, shard) => {
+    const content = observed.shards.get(shard)?.content;
+    if (content === undefined) return drained;
+    const staying = content.assignment.filter(
+      (node) => copies(shard).inSync.has(node) && !drained.includes(node),
+    );
+    return staying.length >= needed ? [] : listHolders(content).map(({ node }) => node);
+  }).flat();
+  return drained.filter((node) => !holders.includes(node));
 }
 
 /** The budget stays closed, because any pod could use an allowed eviction, also one with data. */
@@ -149,7 +174,14 @@ export function judgeEvictable(context: Context): NewCondition {
   const { resolved, cluster, findings, nowMs } = context;
   const cutOff = cutOffText(context);
   if (cutOff !== undefined) return newCondition('Evictable', 'NodesCutOff', cutOff);
-  const { maxUnavailable, blockers, shards, moving = [], givesUpData } = planEvictions(context);
+  const {
+    maxUnavailable,
+    blockers,
+    shards,
+    moving = [],
+    exempt = [],
+    givesUpData,
+  } = planEvictions(context);
   if (moving.length > 0) {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
     return newCondition('Evictable', 'MovingData', text + awaitedPodsText(context));
@@ -166,7 +198,8 @@ export function judgeEvictable(context: Context): NewCondition {
   const arePodsReady = podNodes(context.observed).every(({ pod }) => isReady(pod));
   const text =
     `Not ${arePodsReady ? 'in sync' : 'ready'}: ${blockers.length > 0 ? namesText(blockers) : 'new copies'}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
-    `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})`;
+    `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})` +
+    (exempt.length > 0 ? `. Only ${namesText(exempt)} can be evicted meanwhile` : '');
   if (leftMs <= 0) return newCondition('Evictable', 'NodesAway', text);
   requestRecheck(findings, leftMs);
   return newCondition('Evictable', 'AwaitingNodes', text);
