@@ -203,6 +203,9 @@ async function reportRecoveries(context: Context, recovered: readonly Recovered[
     .sort(([left], [right]) => left.localeCompare(right))
     .map(([node, all]) => `${node} (${rangesText(all.map(({ shard }) => shard))})`);
   const missing = [...new Set(recovered.flatMap((one) => one.missing))].sort();
+  const unsynced = context.resolved.persistence?.syncsAlways
+    ? ''
+    : '. After a power failure, the writes of the last second can be missing';
   const unread =
     missing.length === 0
       ? ''
@@ -212,7 +215,7 @@ async function reportRecoveries(context: Context, recovered: readonly Recovered[
     type: missing.length === 0 ? 'Normal' : 'Warning',
     message:
       `All nodes with shards ${rangesText(shards)} had ended. The shards continue with the stored copies of ` +
-      `${namesText(copies)}. After a power failure, the writes of the last second can be missing${unread}`,
+      `${namesText(copies)}${unsynced}${unread}`,
     occasion: recovered
       .map(({ shard, copy }) => `${shard} ${copy.member.incarnation} ${copy.epoch}`)
       .sort()

@@ -106,6 +106,22 @@ describe('the plan of a recovery', () => {
     }
   });
 
+  it('does not return to that set if the newest copy is lost while it loads', () => {
+    const [chosen, equal] = [copy('demo-2', 9, 500), copy('demo-3', 9, 500)];
+    const recovering = { content: { ...content, epoch: 9, recoverFrom: chosen.member } };
+    for (const members of [
+      [long, short],
+      ['demo-0', 'demo-1'],
+    ]) {
+      const copies = [...members, 'demo-2', equal];
+      expect(plan(copies, recovering)).to.include({ kind: 'hold', copy: equal });
+      expect(plan(copies, { ...recovering, totalLoss: 'Reset' })).to.include({
+        kind: 'recover',
+        copy: equal,
+      });
+    }
+  });
+
   it('does not return to the set of a restored Lease while the newest copy loads', () => {
     const newest = copy('demo-2', 9, 500);
     // The choice has raised the epoch, so the Lease no longer looks old.

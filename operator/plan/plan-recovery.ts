@@ -83,6 +83,10 @@ export function planRecovery(input: RecoveryInput): Recovery {
 const isOnFailingDisk = ({ failingDisks }: RecoveryInput, { member }: StoredCopyName): boolean =>
   failingDisks?.includes(member.node) === true;
 
+/** After such a choice, the set proves nothing, even if the chosen copy is lost. */
+const hasChosenOutsider = ({ inSync, recoverFrom }: RecoveryInput['content']): boolean =>
+  recoverFrom !== undefined && !inSync.some((one) => sameMember(one, recoverFrom));
+
 function planBestCopy(input: RecoveryInput): Recovery {
   const { content, totalLoss, isAccepted, waitedMs } = input;
   const reported = sortByPreference(input);
@@ -90,7 +94,9 @@ function planBestCopy(input: RecoveryInput): Recovery {
   // A choice raises the epoch, so a restored Lease then looks current. Its set can still name older copies.
   const names = reported.filter((name) => chosen === undefined || newestFirst(name, chosen) <= 0);
   const newest = names.toSorted(newestFirst)[0];
-  const isOutdated = newest !== undefined && newest.epoch > content.epoch;
+  const isOutdated =
+    newest !== undefined &&
+    (newest.epoch > content.epoch || (chosen === undefined && hasChosenOutsider(content)));
   const best = isOutdated ? undefined : chooseCopy(content, names);
   const missing = unreadVolumes(input);
   const copy = best ?? newest;
