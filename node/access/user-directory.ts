@@ -81,6 +81,7 @@ export class UserDirectory {
     for (const [name, user] of this.#users) {
       if (names.has(name)) continue;
       user.setRights(undefined);
+      user.isRemoved = true;
       this.#users.delete(name);
     }
     for (const rights of table.isRequired ? table.users : []) {

@@ -13,6 +13,8 @@ let revisions = 0;
 
 export class User {
   readonly name: string;
+  /** This is final. If the name returns, it belongs to another object. */
+  isRemoved = false;
   #access: AccessLevel = 'ReadOnly';
   #keys: readonly string[] = [];
   #database: number | undefined;

@@ -1,6 +1,8 @@
 /**
  * A connection reads nothing while much input is behind a command that waits. So it doesn't notice that its client
  * has gone, and could keep its place for ever. This class asks the kernel about such connections.
+ *
+ * A client of a removed user would wait for messages for ever, too. It only notices the end of its connection.
  */
 import { serverLimits } from '../runtime/limits.ts';
 import type { RespConnection } from './resp-connection.ts';
@@ -22,7 +24,12 @@ export class BrokenWaiters {
         this.#rest = undefined;
         return;
       }
-      next.value.closeIfBroken();
+      const connection = next.value;
+      const { user, subscriptions, tracking, isMonitor } = connection.client;
+      const awaitsMessages =
+        subscriptions?.isEmpty === false || isMonitor || tracking !== undefined;
+      if (user.isRemoved && awaitsMessages) connection.destroy();
+      else connection.closeIfBroken();
     }
   }
 }

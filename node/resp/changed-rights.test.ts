@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { serverLimits } from '../runtime/limits.ts';
 import { readReply, runCommand, withClient } from '../server/testing/expect-replies.ts';
 import { RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
@@ -85,6 +86,18 @@ describe('users', () => {
         });
       }
 
+      for (const command of ['SUBSCRIBE news', 'PSUBSCRIBE *', 'CLIENT TRACKING ON']) {
+        it(`are disconnected after their removal, because they get no messages: ${command}`, async () => {
+          await using served = await serveWriter();
+          const { client, admin, change } = served;
+          for (const one of [client, admin]) await runCommand(one, ...command.split(' '));
+          change([]);
+          change([writer]);
+          expect(await client.rest()).to.equal('');
+          await admin.expect(['RESET'], '+RESET\r\n');
+        });
+      }
+
       it('can discard a transaction in their former database', async () => {
         await using served = await serveWriter();
         await served.client.expect(['MULTI'], '+OK\r\n');
@@ -116,6 +129,7 @@ describe('users', () => {
         await publisher.expect(['PUBLISH', 'news', 'secret'], ':1\r\n');
         await client.expect(['PING'], noAuth);
       },
-      { users },
+      // The next tick closes the connection.
+      { users, times: { ...serverLimits, tickMs: 60_000 } },
     ));
 });
