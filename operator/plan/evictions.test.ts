@@ -104,9 +104,11 @@ describe('evictions', () => {
     const hostOf = (pod: string) => String(world.get(resourceTypes.Pod, pod).spec?.['nodeName']);
     expect(hostOf('demo-3')).to.equal(hostOf('demo-0'));
     kubernetes.breakPod('demo-0');
+    kubernetes.cordonedHosts.add(hostOf('demo-0'));
     await world.settle();
     expect(selector()).not.to.contain('demo-');
-    kubernetes.cordonedHosts.add(hostOf('demo-0'));
+    for (const host of kubernetes.zones.keys()) kubernetes.fullHosts.add(host);
+    kubernetes.removePod('demo-0');
     await world.settle();
     expect(selector()).to.contain('["demo-3"]');
     expect(most()).to.equal(1);

@@ -42,7 +42,8 @@ export function planEvictions(context: Context): Evictions {
   const hasOneCopy = observed.cluster.spec.replicationFactor === 1;
   if (hasOneCopy && remainingNodes(observed).length > 1) return planEvictionsOfOnlyCopies(context);
   const evictions = planEvictionsOfCopies(observed, resolved);
-  if (evictions.shards.length === 0) return evictions;
+  const lacksHost = observed.nodes.some(({ pod }) => pod && pod.spec?.nodeName === undefined);
+  if (evictions.shards.length === 0 || !lacksHost) return evictions;
   const exempt = new Set([...(evictions.exempt ?? []), ...findSpareDrainedNodes(context)]);
   return { ...evictions, exempt: [...exempt] };
 }

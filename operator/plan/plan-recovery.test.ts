@@ -92,6 +92,18 @@ describe('the plan of a recovery', () => {
       }
     });
 
+    it('takes no copy outside of the set, and none that is given up', () => {
+      expect(plan([long, 'demo-1', outside], { ...after(short), givenUpWriters })).to.include({
+        copy: long,
+      });
+      const equal = copy('demo-2', 4, 20);
+      const healed = {
+        content: { ...after(short).content, inSync: [...content.inSync, equal.member] },
+        givenUpWriters: new Set([long, equal].map(({ member }) => memberText(member))),
+      };
+      expect(plan([long, equal, short], healed)).to.include({ copy: short });
+    });
+
     it('keeps the copy after the acceptance that has chosen it, or if there is no other', () => {
       expect(plan([long, short], { ...after(long), isAccepted: true })).to.include({ copy: long });
       expect(plan([long, 'demo-1'], { ...after(long), givenUpWriters })).to.include({ copy: long });

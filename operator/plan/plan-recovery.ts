@@ -67,16 +67,18 @@ export type Recovery =
 export function planRecovery(input: RecoveryInput): Recovery {
   const recovery = planBestCopy(input);
   if (recovery.kind !== 'recover') return recovery;
+  const { content, givenUpWriters } = input;
   const { copy, missing } = recovery;
-  const isGivenUp = input.givenUpWriters?.has(memberText(copy.member)) === true;
-  if (!isGivenUp && !isOnFailingDisk(input, copy)) return recovery;
-  const usable = sortByPreference(input).filter(
-    (name) => name.member.node !== copy.member.node && !isOnFailingDisk(input, name),
-  );
-  const [substitute] = usable.toSorted(newestFirst);
+  const isGivenUp = ({ member }: StoredCopyName) =>
+    givenUpWriters?.has(memberText(member)) === true;
+  const isUsable = (name: StoredCopyName) => !isGivenUp(name) && !isOnFailingDisk(input, name);
+  if (isUsable(copy) || chooseCopy(content, [copy]) === undefined) return recovery;
+  // Members only lack the writes that were on the way to their disks. Other copies can be much older.
+  const usable = sortByPreference(input).filter(isUsable);
+  const substitute = chooseCopy(content, usable);
   if (substitute === undefined) return recovery;
-  const isLoading = usable.some(({ member }) => sameMember(input.content.recoverFrom, member));
-  if (!isGivenUp && !isLoading) return { ...recovery, substitute };
+  const isLoading = sameMember(content.recoverFrom, substitute.member);
+  if (!isGivenUp(copy) && !isLoading) return { ...recovery, substitute };
   return { kind: 'recover', copy: substitute, missing: [...missing, copy.member.node] };
 }
 
