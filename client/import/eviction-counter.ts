@@ -20,7 +20,7 @@ export class EvictionCounter {
   }
 
   async #countAt(node: RedisConnection): Promise<number> {
-    // A node that has ended has lost its counter, and a dead host must not delay the cut-over.
+    // A node that has ended has lost its counter, and a dead host must not block the cut-over.
     const timeout = wait(this.#timeoutMs, '', { ref: false });
     const info = String(await Promise.race([node.call('INFO', 'stats').catch(() => ''), timeout]));
     const total = Number(/^evicted_keys:(\d+)/m.exec(info)?.[1]);

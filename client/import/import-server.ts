@@ -127,6 +127,12 @@ export async function findMasters(
   }
   await requireServedSlots(source);
   const ranges = requireList(await ask(source, 'CLUSTER', 'SLOTS'), 'CLUSTER SLOTS');
+  if (ranges.length === 0) {
+    throw new RdbError(
+      'INVALID',
+      `${source.name} belongs to a cluster in which no master has a slot: assign the slots, or import its RDB file`,
+    );
+  }
   const masters = new Map<string, RedisAddress>();
   const owners: string[] = [];
   for (const range of ranges) {

@@ -131,6 +131,18 @@ describe('an import of several masters', function () {
     expect(failure).to.contain('4096 slots without a working master');
   });
 
+  it('refuses a cluster without slots', async () => {
+    const answers: Readonly<Record<string, string>> = {
+      cluster: bulk('cluster_enabled:1'),
+      SLOTS: '*0\r\n',
+    };
+    const answer = ([, word = '']: readonly string[]) => answers[word];
+    await using source = await FakeSource.start({ file, commands: [], answer });
+    const address = { host: '127.0.0.1', port: Number(new URL(source.url).port) };
+    const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
+    expect(failure).to.contain('no master has a slot');
+  });
+
   it('compares no keys that can expire meanwhile', async () => {
     const [pauses] = await pausesOf('other', 5);
     expect(pauses).to.not.include('CLIENT UNPAUSE');
