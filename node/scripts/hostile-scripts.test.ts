@@ -143,6 +143,12 @@ describe('hostile scripts', () => {
     expect(evaluate(usual)).to.equal('$-1\r\n');
   });
 
+  it('get no elements of MessagePack that their memory does not count', () => {
+    const array = '"\\220\\255\\255" .. ("\\1"):rep(65535)';
+    const script = `local s = ${array} for i = 1, 5 do cmsgpack.unpack(s) end`;
+    expect(makeEvaluator()(script)).to.match(/more than 2 MiB/);
+  });
+
   for (const call of ['redis.sha1hex(s)', 'cmsgpack.unpack_one(s)']) {
     it(`leave no buffers behind with ${call}`, () => {
       const sizes: number[] = [];

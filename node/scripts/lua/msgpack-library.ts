@@ -121,7 +121,10 @@ class MessageReader {
   #readArray(length: number): LuaTable {
     const values: LuaValue[] = [];
     spendBytes(64);
-    for (let left = length; left > 0; left--) values.push(this.read());
+    for (let left = length; left > 0; left--) {
+      spendBytes(8);
+      values.push(this.read());
+    }
     return new LuaTable(values);
   }
 

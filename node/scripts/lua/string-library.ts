@@ -107,10 +107,12 @@ function findPlain(text: string, wanted: string, start: number): number {
 
 function matchAll(given: LuaArguments): LuaFunction {
   const text = given.text(1);
-  const matcher = new PatternMatcher(text, given.text(2));
+  const pattern = given.text(2);
   spendBytes(scriptLimits.libraryClosureBytes);
   let at = 0;
   return () => {
+    // A kept matcher would keep its captures, which no limit counts.
+    const matcher = new PatternMatcher(text, pattern);
     for (; at <= text.length; at++) {
       const start = at;
       const end = matcher.matchAt(start, 0);
