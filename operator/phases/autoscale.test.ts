@@ -128,6 +128,19 @@ describe('autoscaling', () => {
     expect(world.cluster.status?.targetNodes).to.be.above(3);
   });
 
+  it('adds nodes after its own scale-in was refused for too few hosts', async () => {
+    for (const [ordinal, host] of [0, 1, 0, 2].entries()) {
+      world.kubernetes.volumeHosts.set(`demo-${ordinal}`, `host-${host}`);
+    }
+    const scheduling = { spread: 'Required' } as const;
+    world.create({ nodes: 4, shards: 12, replicationFactor: 3, autoscaling, scheduling });
+    await world.settle();
+    await passMinutes(15, 0.5);
+    expect(world.cluster.status).to.include({ nodes: 4, targetNodes: 3 });
+    await passMinutes(2, 2.7);
+    expect(world.cluster.status?.targetNodes).to.equal(6);
+  });
+
   it('writes nothing at rest', async () => {
     world.create({ shards: 12, autoscaling });
     await world.settle();

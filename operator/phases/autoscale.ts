@@ -108,10 +108,9 @@ function isClusterChanging(context: Context): boolean {
   if (isStarting || findings.replacement.kind !== 'done' || running.length > 0) {
     return true;
   }
-  // If the nodes have no room for the copies that should move, only more nodes help.
+  // If the copies that should move find no room or no host, waiting doesn't help.
   const isStuck =
-    problems.some(({ kind }) => kind === 'NoRoom') ||
-    (waiting.length > 0 && waiting.every(({ canStart }) => !canStart));
+    problems.length > 0 || (waiting.length > 0 && waiting.every(({ canStart }) => !canStart));
   const isMissingCopies = findUnderReplicated(observed, copiesOf(observed)).length > 0;
   return !isStuck && (nodes.length > wanted || waiting.length > 0 || isMissingCopies);
 }
