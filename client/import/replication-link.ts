@@ -140,7 +140,7 @@ export class ReplicationLink implements AsyncDisposable {
     if (kind === 'FULLRESYNC' && this.#received >= 0) {
       throw new RdbError(
         'INVALID',
-        `${connection.name} no longer has the commands since the connection broke; import again, with --flush`,
+        `${connection.name} no longer has the commands since the connection broke. Check its repl-backlog-size and client-output-buffer-limit; import again, with --flush`,
       );
     }
     if (kind === 'FULLRESYNC') this.#received = Number(offset);

@@ -13,7 +13,7 @@ export const importReasons = {
     ImportComplete: {
       status: true,
       meaning:
-        'The cluster has all data, unless spec.acceptMissing is set. A live server accepts no writes for ten minutes, so connect all clients to the cluster now. Sentinels can end this pause by a failover.',
+        'The cluster has all data, unless spec.acceptMissing is set. If the source is a live server, it accepts no writes for ten minutes, so connect all clients to the cluster now. Sentinels can end this pause by a failover.',
       action: nothing,
     },
     Waiting: {

@@ -284,7 +284,7 @@ export class Introduction {
   #refusalOfSilence(): PeerRefusal | undefined {
     if (this.dialed === undefined) return undefined;
     return noKey(
-      `${this.dialed} closed the connection: it is shutting down, or has another RDB_PEER_KEY`,
+      `${this.dialed} closed the connection: a node is overloaded, or it is shutting down, or has another RDB_PEER_KEY`,
     );
   }
 
