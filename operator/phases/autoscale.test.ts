@@ -141,6 +141,21 @@ describe('autoscaling', () => {
     expect(world.cluster.status?.targetNodes).to.equal(6);
   });
 
+  it('takes back new nodes that can not start if maxNodes is lowered, but no others', async () => {
+    world.create({ shards: 12, autoscaling });
+    await world.settle();
+    world.kubernetes.broken.add('demo-3');
+    await passMinutes(5, 2.2);
+    expect(world.cluster.status?.targetNodes).to.equal(4);
+    world.kubernetes.broken.add('demo-2');
+    world.editSpec({ autoscaling: { ...autoscaling, minNodes: 2, maxNodes: 2 } });
+    await passMinutes(3, 2.2);
+    expect(world.cluster.status?.targetNodes).to.equal(3);
+    world.kubernetes.broken.delete('demo-2');
+    await passMinutes(3, 2.2);
+    expect(world.cluster.status).to.include({ nodes: 3, targetNodes: 3 });
+  });
+
   it('writes nothing at rest', async () => {
     world.create({ shards: 12, autoscaling });
     await world.settle();

@@ -18,6 +18,7 @@ import {
   type ScalingTargets,
 } from '../plan/plan-node-count.ts';
 import { isReady } from '../plan/pod-health.ts';
+import { isNamed } from '../plan/remaining-nodes.ts';
 import { copiesOf, findUnderReplicated } from '../plan/serving-copies.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import type { Autoscaling } from '../rdbcluster.ts';
@@ -36,7 +37,8 @@ export async function autoscale(context: Context, view: View): Promise<void> {
   const ignoredNodes = cluster.spec.nodes;
   const nodes = wantedNodes(cluster);
   findings.scaling = { targetNodes: nodes, autoscaling: { ...before, ignoredNodes } };
-  const decision = decideNodeCount(context, scalingTargets(autoscaling));
+  const decision =
+    takeBackNewNodes(context, autoscaling) ?? decideNodeCount(context, scalingTargets(autoscaling));
   if (decision === undefined) {
     return;
   }
@@ -75,6 +77,19 @@ export function scalingTargets(autoscaling: Autoscaling): ScalingTargets {
     targetMemoryPercent: targetMemoryPercent ?? Math.min(limits.targetMemoryPercent, safe),
     targetCPUPercent,
   };
+}
+
+/** A new pod that finds no host stops all other decisions, and rollouts. So a lower `maxNodes` must remove it. */
+function takeBackNewNodes(
+  { cluster, observed }: Context,
+  { maxNodes }: Autoscaling,
+): NodeCountDecision | undefined {
+  const wanted = wantedNodes(cluster);
+  if (wanted <= maxNodes || observed.nodes.every(({ pod }) => isReady(pod))) return undefined;
+  const used = observed.nodes.findLast(({ name }) => isNamed(observed, name));
+  const nodes = Math.max(maxNodes, (used?.ordinal ?? 0) + 1);
+  const message = `maxNodes is ${maxNodes}, and the removed nodes have no data`;
+  return nodes < wanted ? { nodes, reason: 'Maximum', message } : undefined;
 }
 
 function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDecision | undefined {
