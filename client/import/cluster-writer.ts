@@ -183,7 +183,8 @@ export class ClusterWriter implements AsyncDisposable {
     if (connection.database === database) return;
     connection.database = database;
     connection.redis.send(['SELECT', database], (reply) => {
-      if (reply instanceof Error) this.#fail(reply.message);
+      if (reply instanceof RdbError) this.#failure ??= reply;
+      else if (reply instanceof Error) this.#fail(reply.message);
     });
   }
 
