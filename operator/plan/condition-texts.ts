@@ -151,7 +151,8 @@ export function awaitedVolumesText(context: Context): string {
 
 function acceptCommand({ cluster }: Context, value: string): string {
   const { namespace, name } = cluster.metadata;
-  return `kubectl -n ${namespace} annotate rdb ${name} ${annotations.acceptDataLoss}=${value}`;
+  const isSet = cluster.metadata.annotations?.[annotations.acceptDataLoss] !== undefined;
+  return `kubectl -n ${namespace} annotate${isSet ? ' --overwrite' : ''} rdb ${name} ${annotations.acceptDataLoss}=${value}`;
 }
 
 export function acceptanceText(context: Context): string {
