@@ -26,14 +26,15 @@ export function toPlanNodes(
 }
 
 /**
- * Nodes that should get no copies now, because they have not been ready for some time. A node that
- * joins a running cluster gets none before it is ready.
+ * Nodes that should get no copies now, because they have not been ready for some time, or their disks
+ * have failed for as long. A node that joins a running cluster gets none before it is ready.
  */
 export function awayNodes({
   observed,
   cluster,
   tools,
   findings,
+  figures,
   nowMs,
 }: Context): ReadonlySet<string> {
   const contents = [...observed.shards.values()].map(({ content }) => content);
@@ -41,7 +42,7 @@ export function awayNodes({
     contents.some((content) => content === undefined || content.assignment.includes(node));
   const away = observed.nodes.filter(({ name, pod }) => {
     const fact = `${cluster.metadata.uid}/${name} is away`;
-    if (isReady(pod)) {
+    if (isReady(pod) && figures?.nodes.get(name)?.isDiskFailing !== true) {
       tools.history.forgetFact(fact);
       return false;
     }

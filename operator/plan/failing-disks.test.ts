@@ -1,9 +1,66 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { limits } from '../limits.ts';
 import type { Figures } from '../reconcile-context.ts';
 import { World } from '../testing/world.ts';
 
+/** The pod demo-1 stays ready, but its node catches up with no shard. */
+function failDisk(world: World): void {
+  const readFigures = world.figures.bind(world);
+  world.kubernetes.stuck.add('demo-1');
+  world.figures = () => {
+    const figures = readFigures() as Figures;
+    const loads = [...figures.nodes].map(
+      ([node, load]) => [node, { ...load, isDiskFailing: node === 'demo-1' }] as const,
+    );
+    return { ...figures, nodes: new Map(loads) };
+  };
+}
+
+async function passTime(world: World, ms: number): Promise<void> {
+  await world.settle(100);
+  world.offsetMs += ms;
+  await world.settle(100);
+}
+
+const listInSync = (world: World): string[] =>
+  world
+    .list(resourceTypes.Lease)
+    .flatMap(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync'] ?? []);
+
 describe('a node whose disk fails', () => {
+  it('does not delay new copies for a dead node', async () => {
+    await using world = await World.start();
+    const { kubernetes } = world;
+    world.create({ nodes: 6, shards: 12, replicationFactor: 3 });
+    await world.settle();
+    failDisk(world);
+    kubernetes.restartContainer('demo-1');
+    await passTime(world, limits.unhealthyAfterMs);
+    kubernetes.breakPod('demo-2');
+    await passTime(world, 1000 * world.cluster.spec.failover.replaceNodeAfterSeconds);
+    for (const members of listInSync(world)) {
+      expect(members).not.to.match(/demo-[12]/);
+      expect(members.split(',').length).to.be.at.least(2);
+    }
+    expect(world.condition('Balanced')?.message).not.to.match(/[1-9] wait/);
+  });
+
+  for (const replicationFactor of [1, 2]) {
+    it(`does not stay the target of a scale-in with ${replicationFactor} copies`, async () => {
+      await using world = await World.start();
+      for (const host of [3, 4]) world.kubernetes.zones.set(`host-${host}`, `z${host + 1}`);
+      world.create({ nodes: 5, shards: 20, replicationFactor });
+      await world.settle();
+      failDisk(world);
+      world.editSpec({ nodes: 4 });
+      await passTime(world, limits.unhealthyAfterMs);
+      expect(world.cluster.status?.nodes).to.equal(4);
+      expect(listInSync(world).join()).not.to.contain('demo-4');
+    });
+  }
+
   it('is named in a condition and an Event until the disk works', async () => {
     await using world = await World.start();
     world.create({ replicationFactor: 3 });

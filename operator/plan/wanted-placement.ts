@@ -5,7 +5,7 @@ import { limits } from '../limits.ts';
 import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { RDbCluster, Rebalance } from '../rdbcluster.ts';
 import { type Context, requestRecheck, type ShardLoad } from '../reconcile-context.ts';
-import { isNewCluster } from './current-assignments.ts';
+import { awayNodes, isNewCluster } from './current-assignments.ts';
 import { findEvacuations } from './evacuations.ts';
 import { planDetour } from './plan-detour.ts';
 import { type MovePlan, planImprovingMoves } from './plan-moves.ts';
@@ -76,13 +76,16 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const hasOneCopy = plan.replicationFactor === 1;
   const detour = hasOneCopy && stuckEvacuation ? planDetour(context, plan, evacuated) : undefined;
   const isStuck = detour === undefined ? stuckEvacuation !== undefined : detour.isStuck === true;
+  const failing = findFailingNodes(context);
+  const losesCopy = ({ shard, from = '', to }: PlannedMove) =>
+    failing.has(to) && copiesOf(observed)(shard).inSync.has(from);
   const moves = planImprovingMoves(detour?.input ?? { ...plan, nodes }, {
     placement: detour?.placement ?? placement,
     current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
-    catchingUp: countCatchingUp(observed),
+    catchingUp: countCatchingUp(observed, failing),
     maxConcurrentMoves,
     balance: mode === 'Automatic',
-    mustWait: (move) => awaitsReadyTarget(observed, move),
+    mustWait: (move) => awaitsReadyTarget(observed, move) || losesCopy(move),
   });
   const { proposed } = moves;
   const rebalance = proposeRebalance(cluster, { approved, proposed, shards: input.shards });
@@ -136,8 +139,14 @@ function isAwaitingFigures(
   return leftMs > 0;
 }
 
-/** Copies that ready nodes are receiving. The copies of a node that restarts don't count. */
-function countCatchingUp(observed: Observed): number {
+/** These nodes are ready, but their disks have failed for some time. So they can't complete a copy. */
+function findFailingNodes(context: Context): ReadonlySet<string> {
+  const isFailing = (node: string) => context.figures?.nodes.get(node)?.isDiskFailing === true;
+  return new Set([...awayNodes(context)].filter(isFailing));
+}
+
+/** Copies that ready nodes are receiving. The copies of a node that restarts or is `failing` don't count. */
+function countCatchingUp(observed: Observed, failing: ReadonlySet<string>): number {
   const { replicationFactor } = observed.cluster.spec;
   const ready = new Set(observed.nodes.filter(({ pod }) => isReady(pod)).map(({ name }) => name));
   const copies = copiesOf(observed);
@@ -146,7 +155,7 @@ function countCatchingUp(observed: Observed): number {
     const { leader, inSync } = copies(shard);
     if (leader === undefined) continue;
     for (const node of content?.assignment.slice(0, replicationFactor) ?? []) {
-      if (ready.has(node) && !inSync.has(node)) count++;
+      if (ready.has(node) && !failing.has(node) && !inSync.has(node)) count++;
     }
   }
   return count;
