@@ -39,7 +39,7 @@ describe('a move that a person wants', () => {
     const rows: readonly (readonly [PlannerInput, number, string, string, string])[] = [
       [input, 7, 'demo-0', 'demo-2', 'there is no shard 7'],
       [input, 0, 'demo-0', 'demo-9', 'there is no node demo-9'],
-      [input, 0, 'demo-0', 'demo-3', 'demo-3 is not ready, or its disk fails'],
+      [input, 0, 'demo-0', 'demo-3', 'demo-3 is not ready'],
       [input, 0, 'demo-0', 'demo-4', 'demo-4 leaves the cluster'],
       [input, 0, 'demo-0', 'demo-1', 'the copy of demo-1 is not in sync'],
       [input, 0, 'demo-2', 'demo-2', 'demo-2 has no copy of shard 0'],

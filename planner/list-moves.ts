@@ -1,5 +1,5 @@
 /** Lists the differences between the current assignments and a plan. */
-import type { Board, BoardShard } from './board.ts';
+import type { Board, BoardNode, BoardShard } from './board.ts';
 import type {
   MoveReason,
   PlannedMove,
@@ -46,6 +46,9 @@ function movesOf(cluster: Cluster, shard: PlannerShard, planned: BoardShard): Pl
     // A node that only restarts has lost its copy, but does not move.
     return !isWhole && (removed.length > 0 || !assignment.includes(name));
   });
+  // A new node replaces the removed one. An assigned node may only be catching up.
+  const isAssigned = ({ name }: BoardNode) => Number(assignment.includes(name));
+  added.sort((left, right) => isAssigned(left) - isAssigned(right));
   const moves = added.map((node, index): PlannedMove => {
     const from = removed[index];
     const hasBegun = assignment.includes(node.name);

@@ -26,15 +26,14 @@ export function toPlanNodes(
 }
 
 /**
- * Nodes that should get no copies now, because they have not been ready for some time, or their disks
- * have failed for as long. A node that joins a running cluster gets none before it is ready.
+ * Nodes that should get no copies now, because they have not been ready for some time. A node that
+ * joins a running cluster gets none before it is ready.
  */
 export function awayNodes({
   observed,
   cluster,
   tools,
   findings,
-  figures,
   nowMs,
 }: Context): ReadonlySet<string> {
   const contents = [...observed.shards.values()].map(({ content }) => content);
@@ -42,7 +41,7 @@ export function awayNodes({
     contents.some((content) => content === undefined || content.assignment.includes(node));
   const away = observed.nodes.filter(({ name, pod }) => {
     const fact = `${cluster.metadata.uid}/${name} is away`;
-    if (isReady(pod) && figures?.nodes.get(name)?.isDiskFailing !== true) {
+    if (isReady(pod)) {
       tools.history.forgetFact(fact);
       return false;
     }

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import type { Figures } from '../reconcile-context.ts';
-import { World } from '../testing/world.ts';
+import { defaultSpec, World } from '../testing/world.ts';
 
 /** The pod demo-1 stays ready, but its node catches up with no shard. */
 function failDisk(world: World): void {
@@ -45,6 +45,30 @@ describe('a node whose disk fails', () => {
       expect(members.split(',').length).to.be.at.least(2);
     }
     expect(world.condition('Balanced')?.message).not.to.match(/[1-9] wait/);
+  });
+
+  it('gives some of its only copies to new nodes', async () => {
+    await using world = await World.start();
+    world.create({ nodes: 2, shards: 12 });
+    await world.settle();
+    failDisk(world);
+    await passTime(world, limits.unhealthyAfterMs);
+    world.editSpec({ nodes: 4 });
+    await passTime(world, limits.unhealthyAfterMs);
+    expect(listInSync(world).filter((members) => members.includes('demo-1'))).to.have.length(3);
+  });
+
+  it('lets no proposed move begin', async () => {
+    await using world = await World.start();
+    const rebalance = { ...defaultSpec.rebalance, mode: 'Propose' } as const;
+    world.create({ shards: 12, replicationFactor: 3, rebalance });
+    await world.settle();
+    failDisk(world);
+    world.kubernetes.restartContainer('demo-1');
+    await passTime(world, limits.unhealthyAfterMs);
+    world.editSpec({ nodes: 6 });
+    await passTime(world, limits.unhealthyAfterMs);
+    expect(listInSync(world).join()).not.to.match(/demo-[345]/);
   });
 
   for (const replicationFactor of [1, 2]) {

@@ -5,8 +5,9 @@ import { limits } from '../limits.ts';
 import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { RDbCluster, Rebalance } from '../rdbcluster.ts';
 import { type Context, requestRecheck, type ShardLoad } from '../reconcile-context.ts';
-import { awayNodes, isNewCluster } from './current-assignments.ts';
+import { isNewCluster } from './current-assignments.ts';
 import { findEvacuations } from './evacuations.ts';
+import { findLastingDiskFailures } from './failing-disks.ts';
 import { planDetour } from './plan-detour.ts';
 import { type MovePlan, planImprovingMoves } from './plan-moves.ts';
 import { plannerInput } from './planner-input.ts';
@@ -51,9 +52,17 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const input = plannerInput(context);
   const approved = approvedMoves(cluster, input.shards);
   const evacuated = findEvacuations(context);
+  const failing = findLastingDiskFailures(context);
+  // Copies that must leave a node avoid these disks. At other times, the balance must be able to relieve them.
+  const isAnyLeaving = evacuated.size > 0 || observed.nodes.some(({ isLeaving }) => isLeaving);
+  const avoided = isAnyLeaving ? failing : new Set<string>();
   const nodesWithout = (leaving: ReadonlySet<string>): PlannerNode[] =>
     input.nodes.map((node) => {
-      if (node.state !== 'Leaving' && !leaving.has(node.name)) return node;
+      if (node.state !== 'Leaving' && !leaving.has(node.name)) {
+        return node.state === 'Serving' && avoided.has(node.name)
+          ? { ...node, state: 'Away' }
+          : node;
+      }
       // Without the sizes of the shards, the data could be moved to nodes that have no room for it.
       const mustWait = loads === undefined && isAwaitingFigures(context, 'to leave');
       return { ...node, state: mustWait ? 'Away' : 'Leaving' };
@@ -76,9 +85,8 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const hasOneCopy = plan.replicationFactor === 1;
   const detour = hasOneCopy && stuckEvacuation ? planDetour(context, plan, evacuated) : undefined;
   const isStuck = detour === undefined ? stuckEvacuation !== undefined : detour.isStuck === true;
-  const failing = findFailingNodes(context);
   const losesCopy = ({ shard, from = '', to }: PlannedMove) =>
-    failing.has(to) && copiesOf(observed)(shard).inSync.has(from);
+    avoided.has(to) && copiesOf(observed)(shard).inSync.has(from);
   const moves = planImprovingMoves(detour?.input ?? { ...plan, nodes }, {
     placement: detour?.placement ?? placement,
     current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
@@ -137,12 +145,6 @@ function isAwaitingFigures(
   const leftMs = sinceMs + limits.figuresFreshMs - nowMs;
   if (leftMs > 0) requestRecheck(findings, leftMs);
   return leftMs > 0;
-}
-
-/** These nodes are ready, but their disks have failed for some time. So they can't complete a copy. */
-function findFailingNodes(context: Context): ReadonlySet<string> {
-  const isFailing = (node: string) => context.figures?.nodes.get(node)?.isDiskFailing === true;
-  return new Set([...awayNodes(context)].filter(isFailing));
 }
 
 /** Copies that ready nodes are receiving. The copies of a node that restarts or is `failing` don't count. */
