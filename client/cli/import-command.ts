@@ -250,13 +250,14 @@ function showReport(output: Output, report: ImportReport, ms: number): void {
   warnOfSentinels(output, sources);
   output.line(`${keys} keys imported`);
   if (expiredKeys > 0) output.line(`${expiredKeys} keys had expired`);
+  const advice = sources.some(({ warning }) => warning)
+    ? 'Another master was not paused, so writes can be missing. CLIENT UNPAUSE ends the pause.'
+    : 'Connect all clients to the cluster now.';
   for (const { name, phase, commands, comparedKeys, warning } of sources) {
     if (warning !== undefined) output.error(`${name}: ${warning}`);
     if (phase !== 'done' || warning !== undefined) continue;
     output.line(`${name}: ${commands} later commands, ${comparedKeys} random keys are equal`);
-    output.line(
-      `${name} accepts no writes for ${pauseMs / 60_000} minutes. Connect all clients to the cluster now.`,
-    );
+    output.line(`${name} accepts no writes for ${pauseMs / 60_000} minutes. ${advice}`);
   }
   showProblems(output, report);
 }

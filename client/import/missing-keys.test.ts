@@ -73,6 +73,23 @@ describe('an import of a key that is too long', function () {
     expect(await readKeys()).to.equal('');
   });
 
+  it('advises no change of the clients if one of two masters was only scanned', async () => {
+    const answer = ([, word]: readonly string[]): string | undefined => {
+      if (word === 'cluster') return '+cluster_enabled:1\r\n';
+      const describeRange = ({ url }: FakeSource) =>
+        `*3\r\n:0\r\n:1\r\n*2\r\n+127.0.0.1\r\n:${new URL(url).port}\r\n`;
+      return word === 'SLOTS'
+        ? `*2\r\n${[followed, scanned].map(describeRange).join('')}`
+        : undefined;
+    };
+    const options = { file: fileWith(short), commands: [], answer };
+    await using followed = await FakeSource.start(options);
+    await using scanned = await FakeSource.start({ ...options, refusesReplicas: true });
+    const { code, out } = await target.rdb(['import', followed.url, '--flush', '--cut-over']);
+    expect(out).to.contain('accepts no writes').and.not.contain('Connect all clients');
+    expect(code).to.equal(exitCodes.failed);
+  });
+
   it('does not pause the source without acceptance', async () => {
     for (const args of [[], ['--cut-over']]) {
       const { err, ...ran } = await importServer(

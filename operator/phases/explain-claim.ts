@@ -33,7 +33,7 @@ export async function explainClaim(
     return warning && `PersistentVolumeClaim ${name} is pending: ${warning.message}`;
   }
   if (conditionOf(pod, 'PodScheduled')?.message?.includes(otherHosts) !== true) return undefined;
-  const where = `the volume of ${name} is on a host that can't run the pod. Bring back this host`;
+  const where = `the volume of ${name} is on a host that can't run the pod. Uncordon or bring back this host`;
   if (!isServedByOthers(observed, node)) {
     return `${where}, because the volume can have the only copy of some shards`;
   }
