@@ -143,6 +143,11 @@ describe('hostile scripts', () => {
     expect(evaluate(usual)).to.equal('$-1\r\n');
   });
 
+  it('get no uncounted copies of a long number in another base', () => {
+    const script = 'local s = ("Z"):rep(1e6) for i = 1, 5 do tonumber(s, 2) end';
+    expect(makeEvaluator()(script)).to.match(/more than 2 MiB/);
+  });
+
   it('get no elements of MessagePack that their memory does not count', () => {
     const array = '"\\220\\255\\255" .. ("\\1"):rep(65535)';
     const script = `local s = ${array} for i = 1, 5 do cmsgpack.unpack(s) end`;

@@ -95,6 +95,7 @@ function toNumberInBase(given: LuaArguments): LuaValue {
     return convertToNumber(given.any(1));
   }
   const text = given.text(1).trim().toLowerCase();
+  spendCopy(text);
   if (base < 2 || base > 36) throwArgument(2, 'tonumber', 'base out of range');
   const digits = /^[-+]?(?:0x(?=[\da-f]))?([\da-z]+)$/.exec(text);
   const number = digits === null ? '' : base === 16 ? (digits[1] ?? '') : text.replace(/^[-+]/, '');
