@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
-import { annotations, hashSeedEntry } from '../object-names.ts';
+import { annotations, hashSeedEntry, ownedLabels } from '../object-names.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
 
@@ -54,6 +54,25 @@ describe('the volumes of a deleted cluster', () => {
     expect(world.kubernetes.copies.losses).to.deep.equal([]);
     expect(generation()).to.equal(`${generations}`);
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
+  }
+
+  for (const labels of [{}, ownedLabels('demo', 'node')]) {
+    it(`serve a new one if their claims were made in advance, with ${Object.keys(labels).length} labels`, async () => {
+      for (const ordinal of [0, 1, 2]) {
+        world.api.objects.create(claims, 'default', {
+          metadata: { name: `data-demo-${ordinal}`, labels },
+          spec: { resources: { requests: { storage: '2Gi' } } },
+        });
+      }
+      await start();
+      const first = seed();
+      const uid = await recreate();
+      await expectNothingBegun();
+      annotate(uid);
+      await world.settle();
+      expectContinued(2);
+      expect(seed()).to.equal(first);
+    });
   }
 
   it('serve a new one with their data when a person names them, also a second time', async () => {

@@ -39,6 +39,7 @@ import { ensureCertificates } from './ensure-certificates.ts';
 import { ensurePasswords } from './ensure-passwords.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { manageVolumes } from './manage-volumes.ts';
+import { markClaims } from './mark-claims.ts';
 import { countPods, deleteNodeLeases } from './release-nodes.ts';
 
 export async function provisionObjects(context: Context, view: View): Promise<void> {
@@ -62,6 +63,7 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
   await ensureNetworkPolicy(context, view);
   await ensureLeases(context);
   await manageVolumes(context);
+  await markClaims(context);
   if (secret !== undefined) await describeVolumes(context, secret);
   // Don't create pods that could not start, and don't replace any.
   if (secret === undefined || (isBlocked(findings) && observed.statefulSet === undefined)) return;

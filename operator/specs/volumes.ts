@@ -87,7 +87,7 @@ export function usesVolume(podSpec: JsonObject | undefined): boolean {
   );
 }
 
-/** True if the StatefulSet of this cluster has made the claim, or if the cluster has adopted it. */
+/** True if the StatefulSet of this cluster has made the claim, or if the cluster has adopted or marked it. */
 export function isOwnClaim({ metadata }: RDbCluster, claim: KubernetesObject): boolean {
   return annotationOf(claim, annotations.clusterId) === metadata.uid;
 }

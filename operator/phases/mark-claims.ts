@@ -1,0 +1,41 @@
+/**
+ * Marks the claims that somebody has made in advance, to choose the volumes. The operator only watches claims with
+ * its labels. Without them, it would not keep the hash seed of these volumes after the deletion of the cluster.
+ */
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { containsJson } from '../canonical-json.ts';
+import { annotations, ownedLabels } from '../object-names.ts';
+import { isReady } from '../plan/pod-health.ts';
+import type { Context } from '../reconcile-context.ts';
+import { claimOfNode, isForeignClaim, isOwnClaim, usesVolume } from '../specs/volumes.ts';
+
+const { PersistentVolumeClaim } = resourceTypes;
+
+export async function markClaims(context: Context): Promise<void> {
+  const { observed, cluster } = context;
+  const own = observed.claims.filter((claim) => isOwnClaim(cluster, claim));
+  const marked = new Set(own.map(({ metadata }) => metadata.name));
+  for (const { name, pod } of observed.nodes) {
+    // A node refuses the volume of another cluster, so a ready pod proves whose data it has.
+    const isInUse = isReady(pod) && usesVolume(pod?.spec);
+    if (isInUse && !marked.has(claimOfNode(name))) await markClaim(context, claimOfNode(name));
+  }
+}
+
+async function markClaim({ cluster, tools }: Context, name: string): Promise<void> {
+  const { namespace, uid } = cluster.metadata;
+  const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });
+  if (claim === undefined || isForeignClaim(cluster, claim)) return;
+  const { metadata } = claim;
+  const labels = ownedLabels(cluster.metadata.name, 'node');
+  // The cache can lag behind.
+  if (isOwnClaim(cluster, claim) && containsJson(metadata.labels ?? {}, labels)) return;
+  await tools.api.replace(PersistentVolumeClaim, {
+    ...claim,
+    metadata: {
+      ...metadata,
+      labels: { ...metadata.labels, ...labels },
+      annotations: { ...metadata.annotations, [annotations.clusterId]: uid },
+    },
+  });
+}
