@@ -183,7 +183,10 @@ describe('rdb', () => {
       await using broken = await startFakeCluster();
       broken.lead(5, undefined);
       broken.nodes[2]?.kill();
-      const environment = { RDB_ADDRESSES: broken.nodes[0]?.address };
+      const environment = {
+        RDB_ADDRESSES: broken.nodes[0]?.address,
+        RDB_CONNECT_TIMEOUT_MS: '20000',
+      };
       const { out, code } = await rdb(['status', '--timeout-ms', '500'], { environment });
       expect(code).to.equal(exitCodes.failed);
       expect(out).to.contain('nodes 2/3 up, shards 7/8').and.contain('without a leader: shards 5');
@@ -433,8 +436,13 @@ describe('rdb', () => {
       cluster
         .leaderOf('u')
         .faults.push(...new Array<'OUTCOME_UNKNOWN'>(99).fill('OUTCOME_UNKNOWN'));
-      const ran = await rdb(['set', 'u', '1', '--timeout-ms', '500']);
-      expect(ran).to.include({ code: exitCodes.unknown, out: '' });
+      // Otherwise a pause of this process can end the short time before a connection exists.
+      const environment = {
+        RDB_ADDRESSES: cluster.leaderOf('u').address,
+        RDB_CONNECT_TIMEOUT_MS: '20000',
+      };
+      const ran = await rdb(['set', 'u', '1', '--timeout-ms', '500'], { environment });
+      expect(ran, ran.err).to.include({ code: exitCodes.unknown, out: '' });
       cluster.leaderOf('u').faults.length = 0;
     });
 
