@@ -128,6 +128,19 @@ describe('the volumes of a cluster', () => {
     });
   }
 
+  it('stop no scale-out if a policy protects a claim that was made in advance', async () => {
+    world.api.objects.create(claims, 'default', { metadata: { name: 'data-demo-0' }, spec: {} });
+    world.api.setFault(({ verb, resource }) =>
+      resource.kind === claims.kind && verb === 'update' ? { code: 403 } : undefined,
+    );
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.editSpec({ nodes: 4 });
+    await world.settle();
+    expect(world.list(resourceTypes.Pod)).to.have.length(4);
+    expect(world.condition('Degraded')?.message).to.contain('PersistentVolumeClaim data-demo-0');
+  });
+
   it('of an earlier cluster are not used', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

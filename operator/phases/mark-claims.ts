@@ -3,6 +3,7 @@
  * its labels. Without them, it would not keep the hash seed of these volumes after the deletion of the cluster.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { tryWrite } from '../apply-object.ts';
 import { containsJson } from '../canonical-json.ts';
 import { annotations, ownedLabels } from '../object-names.ts';
 import { isReady } from '../plan/pod-health.ts';
@@ -22,7 +23,8 @@ export async function markClaims(context: Context): Promise<void> {
   }
 }
 
-async function markClaim({ cluster, tools }: Context, name: string): Promise<void> {
+async function markClaim(context: Context, name: string): Promise<void> {
+  const { cluster, tools } = context;
   const { namespace, uid } = cluster.metadata;
   const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });
   if (claim === undefined || isForeignClaim(cluster, claim)) return;
@@ -30,12 +32,13 @@ async function markClaim({ cluster, tools }: Context, name: string): Promise<voi
   const labels = ownedLabels(cluster.metadata.name, 'node');
   // The cache can lag behind.
   if (isOwnClaim(cluster, claim) && containsJson(metadata.labels ?? {}, labels)) return;
-  await tools.api.replace(PersistentVolumeClaim, {
+  const marked = {
     ...claim,
     metadata: {
       ...metadata,
       labels: { ...metadata.labels, ...labels },
       annotations: { ...metadata.annotations, [annotations.clusterId]: uid },
     },
-  });
+  };
+  await tryWrite(context, marked, () => tools.api.replace(PersistentVolumeClaim, marked));
 }
