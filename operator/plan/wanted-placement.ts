@@ -56,13 +56,13 @@ function planWantedPlacement(context: Context): WantedPlacement {
   // Copies that must leave a node avoid these disks. At other times, the balance must be able to relieve them.
   const isAnyLeaving = evacuated.size > 0 || observed.nodes.some(({ isLeaving }) => isLeaving);
   const avoided = isAnyLeaving ? failing : new Set<string>();
+  const allNodes = input.nodes.map(
+    (node): PlannerNode =>
+      node.state === 'Serving' && avoided.has(node.name) ? { ...node, state: 'Away' } : node,
+  );
   const nodesWithout = (leaving: ReadonlySet<string>): PlannerNode[] =>
-    input.nodes.map((node) => {
-      if (node.state !== 'Leaving' && !leaving.has(node.name)) {
-        return node.state === 'Serving' && avoided.has(node.name)
-          ? { ...node, state: 'Away' }
-          : node;
-      }
+    allNodes.map((node) => {
+      if (node.state !== 'Leaving' && !leaving.has(node.name)) return node;
       // Without the sizes of the shards, the data could be moved to nodes that have no room for it.
       const mustWait = loads === undefined && isAwaitingFigures(context, 'to leave');
       return { ...node, state: mustWait ? 'Away' : 'Leaving' };
@@ -77,7 +77,13 @@ function planWantedPlacement(context: Context): WantedPlacement {
     operationsPerSecond: operations?.get(index) ?? 0,
   }));
   const { mode, maxConcurrentMoves } = cluster.spec.rebalance;
-  const plan = { ...input, shards, balance: mayBalance, copiesAtOnce: maxConcurrentMoves };
+  const plan = {
+    ...input,
+    nodes: allNodes,
+    shards,
+    balance: mayBalance,
+    copiesAtOnce: maxConcurrentMoves,
+  };
   const wanted = planPlacement({ ...plan, nodes: nodesWithout(evacuated) });
   const [stuckEvacuation] = evacuated.size === 0 ? [] : wanted.problems;
   const nodes = nodesWithout(stuckEvacuation === undefined ? evacuated : new Set());
