@@ -5,7 +5,7 @@ import { exitAfterOutput } from '@r-db/client/cli/exit-after-output.ts';
 import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
-import { evicted } from '@r-db/client/import/import-report.ts';
+import { evictionReason } from '@r-db/client/import/import-report.ts';
 import { chooseAccess, parseTarget } from '@r-db/client/login.ts';
 import { type Client, connect } from '@r-db/client/rdb-client.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
@@ -82,13 +82,14 @@ async function restore(
   const backup = named ?? (await newestBackup(store));
   await using cluster = await openWriter(() => undefined);
   if (!replaces) await requireEmpty(cluster);
+  // Earlier evictions don't belong to this restore.
   await cluster.evictions.countNewEvictions();
   const { signal } = stop;
   const { keys, problems } = await restoreBackup({ store, backup, key, openWriter, signal });
   print(`${keys} keys restored from ${backup}`);
   // The backup of a full cache can be slightly too large. That must not keep its Service closed.
   const evictions = await cluster.evictions.countNewEvictions();
-  if (evictions > 0) print(`warning: ${evictions} keys are missing: ${evicted}`);
+  if (evictions > 0) print(`warning: ${evictions} keys are missing: ${evictionReason}`);
   const [first] = problems;
   if (first === undefined) return;
   const refused = problems.reduce((sum, { count }) => sum + count, 0);

@@ -47,8 +47,8 @@ function movesOf(cluster: Cluster, shard: PlannerShard, planned: BoardShard): Pl
     return !isWhole && (removed.length > 0 || !assignment.includes(name));
   });
   // A new node replaces the removed one. An assigned node may only be catching up.
-  const isAssigned = ({ name }: BoardNode) => Number(assignment.includes(name));
-  added.sort((left, right) => isAssigned(left) - isAssigned(right));
+  const rankOf = ({ name }: BoardNode) => Number(assignment.includes(name));
+  added.sort((left, right) => rankOf(left) - rankOf(right));
   const moves = added.map((node, index): PlannedMove => {
     const from = removed[index];
     const hasBegun = assignment.includes(node.name);

@@ -226,6 +226,7 @@ async function openWriter(
     report.hasBegun = args.flag('flush');
     if (args.flag('flush')) await writer.deleteAllKeys();
     const keys = args.flag('replace') ? 0 : await writer.countKeys();
+    // Earlier evictions don't belong to this import.
     await writer.evictions.countNewEvictions();
     report.hasBegun ||= keys === 0;
     if (keys === 0) return writer;

@@ -6,7 +6,7 @@ import { ownedByModule } from './rdb-values.ts';
 
 export const wrongDatabase = `the database must be from 0 to ${databases - 1}`;
 
-export const evicted =
+export const evictionReason =
   'the cluster has evicted keys for lack of memory, so collections can be incomplete: give it more memory, and begin again';
 
 export interface Problem {
@@ -100,12 +100,13 @@ export class ImportReport {
 
   /** Nobody knows the names of evicted keys. */
   get hasEvictions(): boolean {
-    return this.#problems.has(evicted);
+    return this.#problems.has(evictionReason);
   }
 
   addEvictions(added: number): void {
-    const count = added + (this.#problems.get(evicted)?.count ?? 0);
-    if (count > 0) this.#problems.set(evicted, { reason: evicted, count, example: undefined });
+    const count = added + (this.#problems.get(evictionReason)?.count ?? 0);
+    if (count === 0) return;
+    this.#problems.set(evictionReason, { reason: evictionReason, count, example: undefined });
   }
 
   /** Reports data outside of keys. */

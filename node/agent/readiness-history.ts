@@ -1,5 +1,5 @@
 /**
- * Adds the past to `readinessOf`. A node that was in sync once stays ready.
+ * Combines `readinessOf` with the results of earlier probes. A node that was in sync once stays ready.
  *
  * After a restart of all nodes, one shard can wait for a disk or a person. That must not keep all pods out of the
  * Service, so a node is provisionally ready without this shard. It must catch up soon after the shard continues,

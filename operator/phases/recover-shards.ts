@@ -153,7 +153,7 @@ function mayStillServe(
   { cause }: Loss,
   content: ShardLeaseContent,
 ): boolean {
-  // The first choice has decided that. A second acceptance would replace the one that gives up the chosen copy.
+  // The members counted as ended when this copy was chosen. Asking again would overwrite the annotation that gives it up.
   if (content.recoverFrom && acceptance.writers.has(memberText(content.recoverFrom))) return false;
   const adopts = cluster.metadata.annotations?.[annotations.adoptVolumes] !== undefined;
   const hasNeverRun = content.leader === undefined && content.lastFailover === undefined;

@@ -54,9 +54,7 @@ export function planEvictions(context: Context): Evictions {
  */
 function findSpareDrainedNodes(context: Context): string[] {
   const { observed, resolved } = context;
-  const drained = nodesOnCordonedHosts(context)
-    .filter(({ pod }) => isReady(pod))
-    .map(({ name }) => name);
+  const drained = findReadyDrainedNodes(context);
   if (drained.length === 0) return [];
   const copies = copiesOf(observed);
   const needed = neededCopies(observed, resolved.minInSyncReplicas);
@@ -71,11 +69,15 @@ function findSpareDrainedNodes(context: Context): string[] {
   return drained.filter((node) => !holders.includes(node));
 }
 
-/** The budget stays closed, because any pod could use an allowed eviction, also one with data. */
-function planEvictionsOfOnlyCopies(context: Context): Evictions {
-  const draining = nodesOnCordonedHosts(context)
+function findReadyDrainedNodes(context: Context): string[] {
+  return nodesOnCordonedHosts(context)
     .filter(({ pod }) => isReady(pod))
     .map(({ name }) => name);
+}
+
+/** The budget stays closed, because any pod could use an allowed eviction, also one with data. */
+function planEvictionsOfOnlyCopies(context: Context): Evictions {
+  const draining = findReadyDrainedNodes(context);
   const needed = findLastServingNodes(context.observed, draining);
   const { moving = [], exempt = [] } = Object.groupBy(draining, (name) =>
     needed.has(name) || holdsOnlyCopy(context.observed, name) ? 'moving' : 'exempt',

@@ -29,7 +29,7 @@ export interface RecoveryInput {
   readonly totalLoss: TotalLoss;
   /** A person has accepted the loss of this shard. */
   readonly isAccepted: boolean;
-  /** A person has given up the last writes of these members. `isAccepted` can be meant to keep their copies. */
+  /** A person has given up the last writes of these members. `isAccepted` alone never gives up the best copy. */
   readonly givenUpWriters?: ReadonlySet<string>;
   /** Milliseconds for which the nodes of `unreadVolumes` have been missing. */
   readonly waitedMs: number;
@@ -51,7 +51,7 @@ export type Recovery =
       readonly kind: 'recover';
       readonly copy: StoredCopyName;
       readonly missing: readonly string[];
-      /** The disk of `copy` fails. This older copy continues if a person gives it up. */
+      /** The disk of `copy` fails. This older copy continues if a person gives up `copy`. */
       readonly substitute?: StoredCopyName;
     }
   | { readonly kind: 'wait'; readonly forMs: number; readonly volumes?: AwaitedVolumes }
@@ -72,7 +72,8 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const isGivenUp = ({ member }: StoredCopyName) =>
     givenUpWriters?.has(memberText(member)) === true;
   const isUsable = (name: StoredCopyName) => !isGivenUp(name) && !isOnFailingDisk(input, name);
-  if (isUsable(copy) || chooseCopy(content, [copy]) === undefined) return recovery;
+  const isOfMember = chooseCopy(content, [copy]) !== undefined;
+  if (isUsable(copy) || !isOfMember) return recovery;
   // Members only lack the writes that were on the way to their disks. Other copies can be much older.
   const usable = sortByPreference(input).filter(isUsable);
   const substitute = chooseCopy(content, usable);
@@ -85,7 +86,7 @@ export function planRecovery(input: RecoveryInput): Recovery {
 const isOnFailingDisk = ({ failingDisks }: RecoveryInput, { member }: StoredCopyName): boolean =>
   failingDisks?.includes(member.node) === true;
 
-/** After such a choice, the set proves nothing, even if the chosen copy is lost. */
+/** Once a copy outside the set was chosen, the set proves nothing, even if that copy is lost. */
 const hasChosenOutsider = ({ inSync, recoverFrom }: RecoveryInput['content']): boolean =>
   recoverFrom !== undefined && !inSync.some((one) => sameMember(one, recoverFrom));
 
