@@ -206,15 +206,34 @@ export class FakeKubernetes {
   /** Chooses the host with the fewest pods, like the scheduler. */
   #chooseHost(set: string, ordinal: number): string | undefined {
     const own = this.volumeHosts.get(`${set}-${ordinal}`);
-    if (own !== undefined) return own;
+    if (own !== undefined) return this.#canSchedule(own) ? own : undefined;
     const used = this.#namespace.list(resourceTypes.Pod).map(({ spec }) => spec?.['nodeName']);
     const podsOn = (host: string) => used.filter((one) => one === host).length;
     const hosts = [...this.zones.keys()];
     // Without other reasons, pods have the hosts of their ordinals.
     const inOrder = hosts.map((_, index) => hosts[(ordinal + index) % hosts.length] ?? '');
     return inOrder
-      .filter((host) => !this.cordonedHosts.has(host) && !this.fullHosts.has(host))
+      .filter((host) => this.#canSchedule(host))
       .toSorted((left, right) => podsOn(left) - podsOn(right))[0];
+  }
+
+  #canSchedule(host: string): boolean {
+    return !this.cordonedHosts.has(host) && !this.fullHosts.has(host);
+  }
+
+  /** A pod without a host stays pending until one is free. */
+  #schedule(pod: KubernetesObject): void {
+    const { name } = pod.metadata;
+    const [, set = '', ordinal] = /^(.*)-(\d+)$/.exec(name) ?? [];
+    const nodeName = this.#chooseHost(set, Number(ordinal));
+    if (nodeName !== undefined) {
+      this.#namespace.replace(resourceTypes.Pod, name, { ...pod, spec: { ...pod.spec, nodeName } });
+    } else if (pod.status?.['phase'] !== 'Pending') {
+      const lastTransitionTime = new Date(this.#nowMs()).toISOString();
+      const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable' };
+      const conditions = [{ ...condition, message: 'no host is available', lastTransitionTime }];
+      this.#status(resourceTypes.Pod, name, { phase: 'Pending', conditions });
+    }
   }
 
   #kubelet(pod: KubernetesObject): void {
@@ -222,6 +241,11 @@ export class FakeKubernetes {
     const { finalizers = [] } = rest as { finalizers?: readonly string[] };
     if (deletionTimestamp !== undefined && finalizers.includes(processFinalizer)) {
       if (this.#nowMs() - Date.parse(deletionTimestamp) >= this.graceMs) this.removePod(name);
+      return;
+    }
+    const isOfSet = pod.metadata.ownerReferences?.[0]?.kind === 'StatefulSet';
+    if (isOfSet && pod.spec?.['nodeName'] === undefined) {
+      this.#schedule(pod);
       return;
     }
     const containers = pod.spec?.['containers'] as readonly { image: string }[];

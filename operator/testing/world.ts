@@ -228,6 +228,16 @@ export class World<Api extends WorldApi = FakeApi> implements AsyncDisposable {
     throw new Error(`not settled after ${rounds} rounds`);
   }
 
+  /** Settles now, and after each minute. */
+  async passMinutes(minutes: number): Promise<void> {
+    const rounds = 150;
+    await this.settle(rounds);
+    for (let minute = 0; minute < minutes; minute++) {
+      this.offsetMs += 60_000;
+      await this.settle(rounds);
+    }
+  }
+
   condition(type: string) {
     return this.cluster.status?.conditions?.find((condition) => condition.type === type);
   }
