@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { ApiError } from '../object-api.ts';
 import { annotations, hashSeedEntry, ownedLabels } from '../object-names.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
@@ -87,6 +88,38 @@ describe('the volumes of a deleted cluster', () => {
       await world.settle();
       expectContinued(generations);
       expect(seed()).to.equal(first);
+    }
+  });
+
+  it('keep their Secret as long as any claim exists', async () => {
+    await start({ nodes: 1, replicationFactor: 1 });
+    world.editSpec({ nodes: 3, replicationFactor: 3 });
+    await world.settle();
+    world.api.objects.delete(RDbCluster, world.cluster as never);
+    for (const claim of world.list(claims)) {
+      expect(world.find(Secret, 'demo-volumes')).to.not.equal(undefined);
+      world.api.objects.delete(claims, claim as never);
+    }
+    expect(world.find(Secret, 'demo-volumes')).to.equal(undefined);
+  });
+
+  it('are described even if the API server refuses other owners for their Secret', async () => {
+    const { api } = world.tools;
+    const replace: typeof api.replace = async (resource, object, ...rest) => {
+      const { name, ownerReferences } = object.metadata;
+      const before = world.get(resource, name).metadata.ownerReferences;
+      if (resource === Secret && ownerReferences?.length !== before?.length) {
+        throw new ApiError('Forbidden', "cannot set an ownerRef on a resource you can't delete");
+      }
+      return await api.replace(resource, object, ...rest);
+    };
+    world.tools = { ...world.tools, api: { ...api, replace } };
+    await start();
+    for (const generations of [2, 3]) {
+      annotate(await recreate({ nodes: 4 }));
+      await world.settle();
+      expectContinued(generations);
+      expect(world.reasonOf('Degraded')).to.equal('NoFault');
     }
   });
 

@@ -1,8 +1,9 @@
 /** Writes and reads the Secret `<cluster>-volumes`. It describes the cluster whose data the volumes have. */
 import { isDeepStrictEqual } from 'node:util';
-import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { type OwnerReference, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
+import { isApiError } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import type { PeerSecret } from '../specs/peer-secret.ts';
@@ -26,9 +27,31 @@ export async function describeVolumes(context: Context, { hashSeed }: PeerSecret
     if (known === undefined) return await tools.api.create(Secret, wanted);
     const before = readVolumeSecret(known);
     // A Secret of somebody else can have this name.
-    if (before === undefined || isDeepStrictEqual(before, stored)) return known;
-    return await tools.api.replace(Secret, { ...known, data: wanted.data ?? {} });
+    if (before === undefined) return known;
+    const current = isDeepStrictEqual(before, stored)
+      ? known
+      : await tools.api.replace(Secret, { ...known, data: wanted.data ?? {} });
+    return await addOwners(context, current, wanted.metadata.ownerReferences ?? []);
   });
+}
+
+/** Later claims need the Secret, too. Kubernetes removes the references to deleted ones. */
+async function addOwners(
+  { tools }: Context,
+  secret: KubernetesObject,
+  owners: readonly OwnerReference[],
+): Promise<KubernetesObject> {
+  const { ownerReferences: known = [] } = secret.metadata;
+  const added = owners.filter(({ uid }) => known.every((owner) => owner.uid !== uid));
+  if (added.length === 0) return secret;
+  const metadata = { ...secret.metadata, ownerReferences: [...known, ...added] };
+  try {
+    return await tools.api.replace(Secret, { ...secret, metadata });
+  } catch (error) {
+    // With OwnerReferencesPermissionEnforcement, this needs the right to delete Secrets. The chart doesn't grant it.
+    if (isApiError(error, 'Forbidden')) return secret;
+    throw error;
+  }
 }
 
 /** Returns undefined if the Secret is missing or damaged, or if the operator has not written it. */
