@@ -82,6 +82,12 @@ export const degradedReasons = {
     action:
       'Read the log of the pod. Allow connections to the API server, or wait for new tokens if the ServiceAccount was deleted.',
   },
+  CopiesStalled: {
+    status: true,
+    meaning:
+      'Copies on ready nodes have not got in sync for much longer than their size explains. Moves to other nodes continue, but a rollout waits.',
+    action: 'Read the log of the pod. Check its memory, and the network between the pods.',
+  },
   ClaimsDeleted: {
     status: true,
     meaning:

@@ -173,6 +173,10 @@ export const limits = {
   backupAwaitsLoginsMs: 600_000,
   /** A pod that is not ready for this long has a fault. Before that, it may just be starting. */
   unhealthyAfterMs: 60_000,
+  /** A ready node is stalled if it lacks copies for this long, plus the time of its data at `slowCopyBytesPerSecond`. */
+  stalledAfterMs: 300_000,
+  /** Far below the usual speed of copies, so that a busy node doesn't count as stalled. */
+  slowCopyBytesPerSecond: 2 * 1024 ** 2,
   /**
    * The fault of a node blocks a change after this time. Kubernetes retries to create and schedule a
    * pod, to mount its volumes and to pull its image, and a first failure is common.

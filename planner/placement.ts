@@ -2,7 +2,7 @@
 
 /**
  * - `Serving`: the node can get copies.
- * - `Away`: it has not been ready for some time, or its disk fails. Its copies stay, and new ones go to
+ * - `Away`: it has not been ready for some time, or it is stalled. Its copies stay, and new ones go to
  *   other nodes if possible.
  * - `Draining`: like `Away`, and other nodes lead its shards. The host of the node will be shut down.
  * - `Leaving`: all its copies move to other nodes.

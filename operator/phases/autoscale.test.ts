@@ -128,6 +128,24 @@ describe('autoscaling', () => {
     expect(world.cluster.status?.targetNodes).to.be.above(3);
   });
 
+  it('adds nodes if a rollout waits for copies without room', async () => {
+    world.create({ shards: 12, autoscaling });
+    await world.settle();
+    const full = figuresOf(2.5);
+    world.figures = () => ({ ...full, collectedMs: world.nowMs() });
+    world.editSpec({ replicationFactor: 2, image: 'rdb.dev/r-db:next' });
+    await world.passMinutes(4);
+    expect(world.cluster.status?.targetNodes).to.be.above(3);
+  });
+
+  it('adds nodes while a rollout waits for the acceptance of a loss', async () => {
+    world.create({ nodes: 1, autoscaling: { ...autoscaling, minNodes: 1 } });
+    await world.settle();
+    world.editSpec({ image: 'rdb.dev/r-db:next' });
+    await passMinutes(3, 0.95);
+    expect(world.cluster.status?.targetNodes).to.equal(2);
+  });
+
   it('adds nodes after its own scale-in was refused for too few hosts', async () => {
     for (const [ordinal, host] of [0, 1, 0, 2].entries()) {
       world.kubernetes.volumeHosts.set(`demo-${ordinal}`, `host-${host}`);

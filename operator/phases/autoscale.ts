@@ -17,9 +17,11 @@ import {
   planNodeCount,
   type ScalingTargets,
 } from '../plan/plan-node-count.ts';
+import type { Replacement } from '../plan/plan-replacement.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { isNamed } from '../plan/remaining-nodes.ts';
 import { copiesOf, findUnderReplicated } from '../plan/serving-copies.ts';
+import { listCopyTargets } from '../plan/stalled-nodes.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import type { Autoscaling } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -93,7 +95,7 @@ function takeBackNewNodes(
 }
 
 function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDecision | undefined {
-  const { cluster, figures, observed, tools } = context;
+  const { cluster, figures, findings, observed, tools } = context;
   const { replicationFactor } = cluster.spec;
   const { shardCount: shards } = observed;
   const nodes = wantedNodes(cluster);
@@ -107,27 +109,41 @@ function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDe
   }
   const budgets = [...(figures?.nodes.values() ?? [])].map(({ budgetBytes = 0 }) => budgetBytes);
   const budgetBytes = Math.min(...budgets);
-  return planNodeCount({
+  const decision = planNodeCount({
     ...{ targets, nodes, isChanging, history, budgetBytes, shards, replicationFactor },
     sharedPlaces: countSharedPlaces(toPlanNodes(observed)),
   });
+  // The figures lack the copies of a stalled node, and a waiting rollout can need all room.
+  const mayShrink =
+    wantedPlacement(context).stalled.size === 0 && findings.replacement.kind === 'done';
+  return decision !== undefined && (decision.nodes >= nodes || mayShrink) ? decision : undefined;
 }
 
-/** True while nodes start, restart or leave, or while copies move. */
+/** True while nodes start, restart or leave, or while copies move. Changes that are stuck don't count. */
 function isClusterChanging(context: Context): boolean {
   const { observed, cluster, findings } = context;
   const { nodes } = observed;
   const wanted = wantedNodes(cluster);
-  const { running, waiting, problems } = wantedPlacement(context);
+  const { running, waiting, problems, stalled } = wantedPlacement(context);
   const isStarting = nodes.length < wanted || nodes.some(({ pod }) => !isReady(pod));
-  if (isStarting || findings.replacement.kind !== 'done' || running.length > 0) {
+  const isMoving = running.some(({ to }) => !stalled.has(to));
+  if (isStarting || isMoving || isReplacingPods(findings.replacement)) {
     return true;
   }
   // If the copies that should move find no room or no host, waiting doesn't help.
   const isStuck =
-    problems.length > 0 || (waiting.length > 0 && waiting.every(({ canStart }) => !canStart));
+    problems.length > 0 ||
+    (waiting.length > 0 && waiting.every(({ canStart }) => !canStart)) ||
+    (stalled.size > 0 && listCopyTargets(observed).every((node) => stalled.has(node)));
   const isMissingCopies = findUnderReplicated(observed, copiesOf(observed)).length > 0;
   return !isStuck && (nodes.length > wanted || waiting.length > 0 || isMissingCopies);
+}
+
+/** False for a rollout that waits for copies or for room, because more nodes can let it continue. */
+function isReplacingPods(replacement: Replacement): boolean {
+  if (replacement.kind === 'wait') return replacement.underReplicated.length === 0;
+  if (replacement.kind === 'ask') return replacement.why === 'EarlierNodes';
+  return replacement.kind !== 'done';
 }
 
 async function reportDecision(

@@ -136,6 +136,7 @@ const eventRules: readonly EventRule[] = [
   { condition: 'MemoryFull', reason: 'MemoryLow', event: 'MemoryLow', type: 'Warning' },
   { condition: 'MemoryFull', reason: 'WritesRefused', event: 'MemoryFull', type: 'Warning' },
   { condition: 'Degraded', reason: 'PodsNotCreated', event: 'PodsNotCreated', type: 'Warning' },
+  { condition: 'Degraded', reason: 'CopiesStalled', event: 'CopiesStalled', type: 'Warning' },
   { condition: 'Degraded', reason: 'NodesCutOff', event: 'NodesCutOff', type: 'Warning' },
   { condition: 'Degraded', reason: 'DiskFailing', event: 'DiskFailing', type: 'Warning' },
   { condition: 'Degraded', reason: 'HostsLost', event: 'HostsLost', type: 'Warning' },

@@ -22,6 +22,7 @@ import { deletedClaimsText } from './deleted-claims.ts';
 import { failingDisksText } from './failing-disks.ts';
 import { isLoss } from './lost-shards.ts';
 import type { ShardSummary } from './shard-summary.ts';
+import { stalledNodesText } from './stalled-nodes.ts';
 
 export function judgeDegraded(
   context: Context,
@@ -60,6 +61,8 @@ export function judgeDegraded(
   const deletedClaims = deletedClaimsText(observed);
   if (deletedClaims !== undefined) faults.push(['ClaimsDeleted', deletedClaims]);
   if (memory?.status === true) faults.push(['MemoryFull', memory.message]);
+  const stalled = stalledNodesText(context);
+  if (stalled !== undefined) faults.push(['CopiesStalled', stalled]);
   const reset = resetText(context, lastFailovers);
   if (reset !== undefined) faults.push(['DataReset', reset]);
   if (findings.certificateProblem !== undefined) {

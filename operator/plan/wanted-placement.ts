@@ -15,8 +15,11 @@ import { isReady } from './pod-health.ts';
 import { approvedMoves, proposeRebalance, withApprovedMoves } from './rebalance-proposal.ts';
 import { isNamed } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
+import { findStalledNodes, listCopyTargets } from './stalled-nodes.ts';
 
 export interface WantedPlacement extends MovePlan {
+  /** Ready nodes that complete no copies, also those with a failing disk. */
+  readonly stalled: ReadonlySet<string>;
   /** New nodes may get data as soon as the sizes of the shards are known. */
   readonly awaitsFigures: boolean;
   /** The proposal of the mode `Propose`. */
@@ -53,9 +56,10 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const approved = approvedMoves(cluster, input.shards);
   const evacuated = findEvacuations(context);
   const failing = findLastingDiskFailures(context);
-  // Copies that must leave a node avoid these disks. At other times, the balance must be able to relieve them.
+  const stalled = new Set([...failing, ...findStalledNodes(context)]);
+  // Copies that must leave a node avoid stalled ones. At other times, the balance must be able to relieve them.
   const isAnyLeaving = evacuated.size > 0 || observed.nodes.some(({ isLeaving }) => isLeaving);
-  const avoided = isAnyLeaving ? failing : new Set<string>();
+  const avoided = isAnyLeaving ? stalled : new Set<string>();
   const allNodes = input.nodes.map(
     (node): PlannerNode =>
       node.state === 'Serving' && avoided.has(node.name) ? { ...node, state: 'Away' } : node,
@@ -91,12 +95,13 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const hasOneCopy = plan.replicationFactor === 1;
   const detour = hasOneCopy && stuckEvacuation ? planDetour(context, plan, evacuated) : undefined;
   const isStuck = detour === undefined ? stuckEvacuation !== undefined : detour.isStuck === true;
+  // Without a failing disk, a begun copy continues, because it may only be slow.
   const losesCopy = ({ shard, from = '', to }: PlannedMove) =>
-    avoided.has(to) && copiesOf(observed)(shard).inSync.has(from);
+    isAnyLeaving && failing.has(to) && copiesOf(observed)(shard).inSync.has(from);
   const moves = planImprovingMoves(detour?.input ?? { ...plan, nodes }, {
     placement: detour?.placement ?? placement,
     current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
-    catchingUp: countCatchingUp(observed, failing),
+    catchingUp: listCopyTargets(observed).filter((node) => !stalled.has(node)).length,
     maxConcurrentMoves,
     balance: mode === 'Automatic',
     mustWait: (move) => awaitsReadyTarget(observed, move) || losesCopy(move),
@@ -107,6 +112,7 @@ function planWantedPlacement(context: Context): WantedPlacement {
     isSettled && loads === undefined && isAwaitingFigures(context, 'to balance');
   return {
     ...moves,
+    stalled,
     awaitsFigures,
     rebalance,
     problems: placement.problems,
@@ -151,20 +157,4 @@ function isAwaitingFigures(
   const leftMs = sinceMs + limits.figuresFreshMs - nowMs;
   if (leftMs > 0) requestRecheck(findings, leftMs);
   return leftMs > 0;
-}
-
-/** Copies that ready nodes are receiving. The copies of a node that restarts or is `failing` don't count. */
-function countCatchingUp(observed: Observed, failing: ReadonlySet<string>): number {
-  const { replicationFactor } = observed.cluster.spec;
-  const ready = new Set(observed.nodes.filter(({ pod }) => isReady(pod)).map(({ name }) => name));
-  const copies = copiesOf(observed);
-  let count = 0;
-  for (const [shard, { content }] of observed.shards) {
-    const { leader, inSync } = copies(shard);
-    if (leader === undefined) continue;
-    for (const node of content?.assignment.slice(0, replicationFactor) ?? []) {
-      if (ready.has(node) && !failing.has(node) && !inSync.has(node)) count++;
-    }
-  }
-  return count;
 }

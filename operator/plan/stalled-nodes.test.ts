@@ -1,0 +1,71 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { RDbClusterSpec } from '../rdbcluster.ts';
+import { defaultSpec, World } from '../testing/world.ts';
+
+const autoscaling = { minNodes: 3, maxNodes: 9, targetMemoryPercent: 60, scaleInDelaySeconds: 60 };
+
+describe('a ready node that never catches up', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  async function stallNode(spec: Partial<RDbClusterSpec> = {}): Promise<void> {
+    world.create({ shards: 12, replicationFactor: 3, ...spec });
+    await world.settle();
+    world.kubernetes.stuck.add('demo-1');
+    world.kubernetes.restartContainer('demo-1');
+  }
+  const listInSync = (): string[] =>
+    world
+      .list(resourceTypes.Lease)
+      .flatMap(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync'] ?? []);
+
+  it('is named in a condition and an Event until it is in sync', async () => {
+    await stallNode();
+    await world.passMinutes(4);
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    await world.passMinutes(2);
+    expect(world.reasonOf('Degraded')).to.equal('CopiesStalled');
+    expect(world.condition('Degraded')?.message).to.contain('logs demo-1');
+    expect(world.eventReasons()).to.include('CopiesStalled');
+    world.kubernetes.stuck.clear();
+    await world.settle();
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+  });
+
+  it('gets the time that its data needs with maxBandwidth', async () => {
+    world.loads.set(0, { bytes: 300 * 1024 ** 2 });
+    await stallNode({ rebalance: { ...defaultSpec.rebalance, maxBandwidth: '1Mi' } });
+    await world.passMinutes(20);
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+  });
+
+  it('does not stop a scale-out', async () => {
+    await stallNode();
+    await world.passMinutes(6);
+    world.editSpec({ nodes: 6 });
+    await world.passMinutes(1);
+    for (const node of [3, 4, 5]) expect(listInSync().join()).to.contain(`demo-${node}`);
+  });
+
+  it('does not stop new copies for a dead node', async () => {
+    await stallNode({ nodes: 6 });
+    await world.settle();
+    world.kubernetes.breakPod('demo-2');
+    await world.passMinutes(12);
+    for (const members of listInSync()) expect(members.split(',').length).to.be.at.least(2);
+  });
+
+  it('lets the autoscaler add nodes, but not remove any', async () => {
+    await stallNode({ nodes: 6, autoscaling });
+    await world.passMinutes(10);
+    expect(world.cluster.status?.targetNodes).to.equal(6);
+    world.memoryUsed = 0.8;
+    await world.passMinutes(4);
+    expect(world.cluster.status?.targetNodes).to.equal(9);
+  });
+});

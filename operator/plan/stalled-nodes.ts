@@ -1,0 +1,69 @@
+/**
+ * Finds ready nodes whose copies don't get in sync, for example without memory, or behind a broken
+ * network link. Moves between other nodes must not wait for them.
+ */
+import { namesText } from '../condition-format.ts';
+import { limits } from '../limits.ts';
+import type { Observed } from '../observe-cluster.ts';
+import { unitsRoundedUp } from '../quantity.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { isReady } from './pod-health.ts';
+import { copiesOf } from './serving-copies.ts';
+
+/** Returns the name of the target for each copy that a ready node is receiving. */
+export function listCopyTargets(observed: Observed): string[] {
+  const { replicationFactor } = observed.cluster.spec;
+  const ready = new Set(observed.nodes.filter(({ pod }) => isReady(pod)).map(({ name }) => name));
+  const copies = copiesOf(observed);
+  return [...observed.shards].flatMap(([shard, { content }]) => {
+    const { leader, inSync } = copies(shard);
+    if (leader === undefined || content === undefined) return [];
+    const intended = content.assignment.slice(0, replicationFactor);
+    return intended.filter((node) => ready.has(node) && !inSync.has(node));
+  });
+}
+
+/** Returns the nodes that have lacked copies for longer than all of their data would need. */
+export function findStalledNodes(context: Context): string[] {
+  const { observed, cluster, tools, findings, nowMs } = context;
+  const targets = new Set(listCopyTargets(observed));
+  return observed.nodes.flatMap(({ name }) => {
+    const fact = `${cluster.metadata.uid}/${name} is catching up`;
+    if (!targets.has(name)) {
+      tools.history.forgetFact(fact);
+      return [];
+    }
+    const sinceMs = tools.history.firstNoticedMs(fact, nowMs);
+    const leftMs = sinceMs + limits.stalledAfterMs + slowestCopyMs(context, name) - nowMs;
+    if (leftMs <= 0) return [name];
+    requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
+    return [];
+  });
+}
+
+/** Returns the time that a healthy node may need to receive all of its shards. */
+function slowestCopyMs({ observed, cluster, figures }: Context, node: string): number {
+  const { maxBandwidth, maxConcurrentMoves } = cluster.spec.rebalance;
+  const bandwidth = maxBandwidth === undefined ? undefined : unitsRoundedUp(maxBandwidth);
+  // All moves can share the bandwidth of one sender.
+  const share = (bandwidth ?? Number.POSITIVE_INFINITY) / maxConcurrentMoves;
+  let bytes = 0;
+  for (const [shard, { content }] of observed.shards) {
+    if (content?.assignment.includes(node) !== true) continue;
+    bytes += figures?.shards?.get(shard)?.bytes ?? figures?.estimatedBytes?.get(shard) ?? 0;
+  }
+  return (1000 * bytes) / Math.min(share, limits.slowCopyBytesPerSecond);
+}
+
+/** Returns undefined if no node is stalled. A failing disk has its own text. */
+export function stalledNodesText(context: Context): string | undefined {
+  const { figures, cluster } = context;
+  const names = findStalledNodes(context).filter(
+    (name) => figures?.nodes.get(name)?.isDiskFailing !== true,
+  );
+  if (names.length === 0) return undefined;
+  return (
+    `Copies on ${namesText(names)} don't get in sync. Check the memory, and the network between the pods. ` +
+    `For the reason: kubectl -n ${cluster.metadata.namespace} logs ${names[0]}`
+  );
+}
