@@ -41,10 +41,10 @@ export const usesFields = (words: readonly Buffer[]): boolean =>
 
 /**
  * Whether the command of one master could cost the keys of others. A flush would delete them. After a key
- * has moved between masters, the `DEL` of the old one can arrive last.
+ * has moved between masters, the `DEL` of the old one can arrive last. Valkey 9 replicates such moves with `CLUSTER`.
  */
 export const harmsOtherMasters = (words: readonly Buffer[]): boolean =>
-  ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING'].includes(commandOf(words));
+  ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING', 'CLUSTER'].includes(commandOf(words));
 
 /** Commands that the port `any` splits. */
 const manyKeys = new Set('DEL UNLINK'.split(' '));

@@ -189,7 +189,12 @@ describe('an import of several masters', function () {
     });
   }
 
-  for (const command of [['FLUSHALL'], ['FLUSHDB'], ['RESTORE-ASKING', 'key', '0', 'value']]) {
+  for (const command of [
+    ['FLUSHALL'],
+    ['FLUSHDB'],
+    ['RESTORE-ASKING', 'key', '0', 'value'],
+    ['CLUSTER', 'SYNCSLOTS'],
+  ]) {
     it(`stops at ${command[0]}, which would cost keys of other masters`, async () => {
       await using target = await start('equal');
       await using one = await start('equal');
