@@ -76,7 +76,8 @@ spec:
               path: /healthz
               port: metrics
             periodSeconds: 1
-            failureThreshold: 30
+            # After a drain, many pods start on one host, and the operator gets little CPU.
+            failureThreshold: 120
           livenessProbe:
             httpGet:
               path: /healthz
