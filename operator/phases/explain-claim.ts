@@ -37,7 +37,7 @@ export async function explainClaim(
   if (!isServedByOthers(observed, node)) {
     return `${where}, because the volume can have the only copy of some shards`;
   }
-  return `${where}, or start with a new volume, because other nodes have the data: ${renewal}`;
+  return `${where}. Other nodes have the data. If the host is gone for good and another one can run the pod, start with a new volume: ${renewal}`;
 }
 
 /** A node with a damaged volume gives advice about its folder, which nobody can reach in a pod that crashes. */
