@@ -95,7 +95,7 @@ function takeBackNewNodes(
 }
 
 function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDecision | undefined {
-  const { cluster, figures, findings, observed, tools } = context;
+  const { cluster, figures, findings, observed, tools, nowMs } = context;
   const { replicationFactor } = cluster.spec;
   const { shardCount: shards } = observed;
   const nodes = wantedNodes(cluster);
@@ -113,10 +113,16 @@ function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDe
     ...{ targets, nodes, isChanging, history, budgetBytes, shards, replicationFactor },
     sharedPlaces: countSharedPlaces(toPlanNodes(observed)),
   });
-  // The figures lack the copies of a stalled node, and a waiting rollout can need all room.
-  const mayShrink =
+  const isWhole =
     wantedPlacement(context).stalled.size === 0 && findings.replacement.kind === 'done';
-  return decision !== undefined && (decision.nodes >= nodes || mayShrink) ? decision : undefined;
+  const subject = `${cluster.metadata.uid} has all copies`;
+  const wholeMs = nowMs - tools.history.unchangedSinceMs(subject, String(isWhole), nowMs);
+  if (decision === undefined || decision.nodes >= nodes) {
+    return decision;
+  }
+  // Samples of a stuck cluster lack some copies, so they prove no low load.
+  const provenMs = decision.reason === 'LowLoad' ? targets.scaleInDelaySeconds * 1000 : 0;
+  return isWhole && wholeMs >= provenMs ? decision : undefined;
 }
 
 /** True while nodes start, restart or leave, or while copies move. Changes that are stuck don't count. */
@@ -126,7 +132,8 @@ function isClusterChanging(context: Context): boolean {
   const wanted = wantedNodes(cluster);
   const { running, waiting, problems, stalled } = wantedPlacement(context);
   const isStarting = nodes.length < wanted || nodes.some(({ pod }) => !isReady(pod));
-  const isMoving = running.some(({ to }) => !stalled.has(to));
+  const targets = [...running.map(({ to }) => to), ...listCopyTargets(observed)];
+  const isMoving = targets.some((node) => !stalled.has(node));
   if (isStarting || isMoving || isReplacingPods(findings.replacement)) {
     return true;
   }
@@ -134,7 +141,7 @@ function isClusterChanging(context: Context): boolean {
   const isStuck =
     problems.length > 0 ||
     (waiting.length > 0 && waiting.every(({ canStart }) => !canStart)) ||
-    (stalled.size > 0 && listCopyTargets(observed).every((node) => stalled.has(node)));
+    stalled.size > 0;
   const isMissingCopies = findUnderReplicated(observed, copiesOf(observed)).length > 0;
   return !isStuck && (nodes.length > wanted || waiting.length > 0 || isMissingCopies);
 }

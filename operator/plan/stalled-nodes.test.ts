@@ -44,6 +44,24 @@ describe('a ready node that never catches up', () => {
     expect(world.reasonOf('Degraded')).to.equal('NoFault');
   });
 
+  it('gets that time again after a restart', async () => {
+    await stallNode();
+    await world.passMinutes(6);
+    world.kubernetes.restartContainer('demo-1');
+    await world.passMinutes(1);
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+  });
+
+  it('proves no low load to the autoscaler', async () => {
+    await stallNode({ nodes: 6, autoscaling: { ...autoscaling, scaleInDelaySeconds: 300 } });
+    await world.passMinutes(12);
+    world.kubernetes.stuck.clear();
+    await world.passMinutes(2);
+    expect(world.cluster.status?.targetNodes).to.equal(6);
+    await world.passMinutes(4);
+    expect(world.cluster.status?.targetNodes).to.equal(3);
+  });
+
   it('does not stop a scale-out', async () => {
     await stallNode();
     await world.passMinutes(6);

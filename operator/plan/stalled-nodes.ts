@@ -27,13 +27,11 @@ export function listCopyTargets(observed: Observed): string[] {
 export function findStalledNodes(context: Context): string[] {
   const { observed, cluster, tools, findings, nowMs } = context;
   const targets = new Set(listCopyTargets(observed));
-  return observed.nodes.flatMap(({ name }) => {
-    const fact = `${cluster.metadata.uid}/${name} is catching up`;
-    if (!targets.has(name)) {
-      tools.history.forgetFact(fact);
-      return [];
-    }
-    const sinceMs = tools.history.firstNoticedMs(fact, nowMs);
+  return observed.nodes.flatMap(({ name, lease }) => {
+    const subject = `${cluster.metadata.uid}/${name} is catching up`;
+    const state = `${targets.has(name)} ${lease?.content?.member?.incarnation}`;
+    const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
+    if (!targets.has(name)) return [];
     const leftMs = sinceMs + limits.stalledAfterMs + slowestCopyMs(context, name) - nowMs;
     if (leftMs <= 0) return [name];
     requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
@@ -63,7 +61,7 @@ export function stalledNodesText(context: Context): string | undefined {
   );
   if (names.length === 0) return undefined;
   return (
-    `Copies on ${namesText(names)} don't get in sync. Check the memory, and the network between the pods. ` +
+    `Copies on ${namesText(names)} don't get in sync. Check the memory, and the network to their leaders. ` +
     `For the reason: kubectl -n ${cluster.metadata.namespace} logs ${names[0]}`
   );
 }
