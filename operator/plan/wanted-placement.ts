@@ -1,10 +1,16 @@
 /** Asks the planner where the copies of a cluster should be, and which moves can begin now. */
-import type { PlacementProblem, PlannedMove, PlannerNode } from '@r-db/planner/placement.ts';
+import type {
+  PlacementProblem,
+  PlannedMove,
+  PlannerInput,
+  PlannerNode,
+  PlannerShard,
+} from '@r-db/planner/placement.ts';
 import { planPlacement } from '@r-db/planner/plan-placement.ts';
 import { limits } from '../limits.ts';
 import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { RDbCluster, Rebalance } from '../rdbcluster.ts';
-import { type Context, requestRecheck, type ShardLoad } from '../reconcile-context.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isNewCluster } from './current-assignments.ts';
 import { findEvacuations } from './evacuations.ts';
 import { findLastingDiskFailures } from './failing-disks.ts';
@@ -46,12 +52,8 @@ export function wantedPlacement(context: Context): WantedPlacement {
 }
 
 function planWantedPlacement(context: Context): WantedPlacement {
-  const { observed, cluster, tools, figures } = context;
-  const loads = freshLoads(context);
-  // The next time that sizes are missing, the data waits for them again.
-  if (loads !== undefined) {
-    for (const why of whySizes) tools.history.forgetFact(factOfSizes(cluster, why));
-  }
+  const { observed, cluster } = context;
+  const { mayBalance, awaitsFigures } = judgeBalancing(context);
   const input = plannerInput(context);
   const approved = approvedMoves(cluster, input.shards);
   const evacuated = findEvacuations(context);
@@ -59,47 +61,16 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const stalled = new Set([...failing, ...findStalledNodes(context)]);
   // Copies that must leave a node avoid stalled ones. At other times, the balance must be able to relieve them.
   const isAnyLeaving = evacuated.size > 0 || observed.nodes.some(({ isLeaving }) => isLeaving);
-  const avoided = isAnyLeaving ? stalled : new Set<string>();
-  const allNodes = input.nodes.map(
-    (node): PlannerNode =>
-      node.state === 'Serving' && avoided.has(node.name) ? { ...node, state: 'Away' } : node,
-  );
-  const nodesWithout = (leaving: ReadonlySet<string>): PlannerNode[] =>
-    allNodes.map((node) => {
-      if (node.state !== 'Leaving' && !leaving.has(node.name)) return node;
-      // Without the sizes of the shards, the data could be moved to nodes that have no room for it.
-      const mustWait = loads === undefined && isAwaitingFigures(context, 'to leave');
-      return { ...node, state: mustWait ? 'Away' : 'Leaving' };
-    });
-  const operations = figures && tools.history.operations.add(cluster.metadata.uid, figures);
-  const isSettled = stayingNodes(observed).every(({ pod }) => isReady(pod));
-  // The first plan moves no data. A node that restarts has its copies back soon.
-  const mayBalance =
-    observed.shards.size === 0 || (loads !== undefined && isSettled && !isNewCluster(cluster));
-  const shards = withApprovedMoves(input.shards, approved).map((shard, index) => ({
-    ...shard,
-    operationsPerSecond: operations?.get(index) ?? 0,
-  }));
+  const nodes = isAnyLeaving ? avoidNodes(input.nodes, stalled) : input.nodes;
+  const shards = withOperations(context, withApprovedMoves(input.shards, approved));
   const { mode, maxConcurrentMoves } = cluster.spec.rebalance;
-  const plan = {
-    ...input,
-    nodes: allNodes,
-    shards,
-    balance: mayBalance,
-    copiesAtOnce: maxConcurrentMoves,
-  };
-  const wanted = planPlacement({ ...plan, nodes: nodesWithout(evacuated) });
-  const [stuckEvacuation] = evacuated.size === 0 ? [] : wanted.problems;
-  const nodes = nodesWithout(stuckEvacuation === undefined ? evacuated : new Set());
-  const placement = stuckEvacuation === undefined ? wanted : planPlacement({ ...plan, nodes });
-  const hasOneCopy = plan.replicationFactor === 1;
-  const detour = hasOneCopy && stuckEvacuation ? planDetour(context, plan, evacuated) : undefined;
-  const isStuck = detour === undefined ? stuckEvacuation !== undefined : detour.isStuck === true;
+  const plan = { ...input, nodes, shards, balance: mayBalance, copiesAtOnce: maxConcurrentMoves };
+  const { chosen, ...evacuation } = planEvacuation(context, plan, evacuated);
   // Without a failing disk, a begun copy continues, because it may only be slow.
   const losesCopy = ({ shard, from = '', to }: PlannedMove) =>
     isAnyLeaving && failing.has(to) && copiesOf(observed)(shard).inSync.has(from);
-  const moves = planImprovingMoves(detour?.input ?? { ...plan, nodes }, {
-    placement: detour?.placement ?? placement,
+  const moves = planImprovingMoves(chosen.input, {
+    placement: chosen.placement,
     current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
     catchingUp: listCopyTargets(observed).filter((node) => !stalled.has(node)).length,
     maxConcurrentMoves,
@@ -108,18 +79,75 @@ function planWantedPlacement(context: Context): WantedPlacement {
   });
   const { proposed } = moves;
   const rebalance = proposeRebalance(cluster, { approved, proposed, shards: input.shards });
-  const awaitsFigures =
-    isSettled && loads === undefined && isAwaitingFigures(context, 'to balance');
+  return { ...moves, ...evacuation, stalled, awaitsFigures, rebalance };
+}
+
+/** Plans without the evacuated nodes. If their data fits nowhere, it takes a detour or stays. */
+function planEvacuation(context: Context, plan: PlannerInput, evacuated: ReadonlySet<string>) {
+  const planWithout = (leaving: ReadonlySet<string>) => {
+    const input = { ...plan, nodes: markLeavingNodes(context, plan.nodes, leaving) };
+    return { input, placement: planPlacement(input) };
+  };
+  const wanted = planWithout(evacuated);
+  const [problem] = evacuated.size === 0 ? [] : wanted.placement.problems;
+  const direct = problem === undefined ? wanted : planWithout(new Set());
+  const hasOneCopy = plan.replicationFactor === 1;
+  const detour = hasOneCopy && problem ? planDetour(context, plan, evacuated) : undefined;
+  const isStuck = detour === undefined ? problem !== undefined : detour.isStuck === true;
+  const hasData = (name: string) => isNamed(context.observed, name);
   return {
-    ...moves,
-    stalled,
-    awaitsFigures,
-    rebalance,
-    problems: placement.problems,
-    stuckEvacuation: isStuck ? stuckEvacuation : undefined,
-    needsAllPods: hasOneCopy && !isStuck && [...evacuated].some((name) => isNamed(observed, name)),
+    chosen: detour ?? direct,
+    problems: direct.placement.problems,
+    stuckEvacuation: isStuck ? problem : undefined,
+    needsAllPods: hasOneCopy && !isStuck && [...evacuated].some(hasData),
     isDetour: detour !== undefined,
     awaited: detour?.awaited,
+  };
+}
+
+function markLeavingNodes(
+  context: Context,
+  nodes: readonly PlannerNode[],
+  leaving: ReadonlySet<string>,
+): PlannerNode[] {
+  return nodes.map((node) => {
+    if (node.state !== 'Leaving' && !leaving.has(node.name)) return node;
+    // Without the sizes of the shards, the data could be moved to nodes that have no room for it.
+    const mustWait = !hasFreshSizes(context) && isAwaitingFigures(context, 'to leave');
+    return { ...node, state: mustWait ? 'Away' : 'Leaving' };
+  });
+}
+
+function avoidNodes(nodes: readonly PlannerNode[], avoided: ReadonlySet<string>): PlannerNode[] {
+  return nodes.map((node) =>
+    node.state === 'Serving' && avoided.has(node.name) ? { ...node, state: 'Away' } : node,
+  );
+}
+
+function withOperations(
+  { cluster, figures, tools }: Context,
+  shards: readonly PlannerShard[],
+): PlannerShard[] {
+  const operations = figures && tools.history.operations.add(cluster.metadata.uid, figures);
+  return shards.map((shard, index) => ({
+    ...shard,
+    operationsPerSecond: operations?.get(index) ?? 0,
+  }));
+}
+
+/** Optional moves need the sizes of all shards, and ready pods. A node that restarts has its copies back soon. */
+function judgeBalancing(context: Context) {
+  const { observed, cluster, tools } = context;
+  const hasSizes = hasFreshSizes(context);
+  // The next time that sizes are missing, the data waits for them again.
+  if (hasSizes) {
+    for (const why of whySizes) tools.history.forgetFact(factOfSizes(cluster, why));
+  }
+  const isSettled = stayingNodes(observed).every(({ pod }) => isReady(pod));
+  return {
+    // The first plan moves no data.
+    mayBalance: observed.shards.size === 0 || (hasSizes && isSettled && !isNewCluster(cluster)),
+    awaitsFigures: isSettled && !hasSizes && isAwaitingFigures(context, 'to balance'),
   };
 }
 
@@ -135,12 +163,9 @@ export function awaitsReadyTarget(observed: Observed, { shard, to }: PlannedMove
   );
 }
 
-/** Returns undefined if the size of any shard is unknown, or too old. */
-function freshLoads({ figures, nowMs }: Context): ReadonlyMap<number, ShardLoad> | undefined {
-  if (figures === undefined || nowMs - figures.collectedMs > limits.figuresFreshMs) {
-    return undefined;
-  }
-  return figures.shards;
+/** False if the size of any shard is unknown, or too old. */
+function hasFreshSizes({ figures, nowMs }: Context): boolean {
+  return figures?.shards !== undefined && nowMs - figures.collectedMs <= limits.figuresFreshMs;
 }
 
 const whySizes = ['to leave', 'to balance'] as const;
