@@ -25,7 +25,7 @@ export function checkMove(
   if (target === undefined) return `there is no node ${to}`;
   const { state } = input.nodes[target.index] ?? {};
   if (state === 'Leaving') return `${to} leaves the cluster`;
-  if (state === 'Away') return `${to} is not ready`;
+  if (state === 'Away' || state === 'Lost') return `${to} is not ready`;
   if (current.assignment.length > input.replicationFactor) {
     return `shard ${shard} is still moving: wait until that is done`;
   }

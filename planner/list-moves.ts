@@ -100,6 +100,7 @@ function explainMove(
   if (from === undefined) return necessary('MissingCopy');
   const source = nodeOf.get(from);
   if (source === undefined) return necessary('NodeUnknown');
+  if (source.state === 'Lost') return necessary('MissingCopy');
   if (source.state === 'Leaving') return necessary('NodeLeaving');
   if (source.state === 'Draining' && isLeader) return necessary('HostDrained');
   if (hasBegun || change === undefined) return necessary('Begun');

@@ -66,7 +66,8 @@ function placeNewLeaders(board: Board, input: PlannerInput, nodes: readonly Boar
   }
 }
 
-function chooseNode(
+/** Returns the best of `nodes` for a further copy, or undefined if none can take it. */
+export function chooseNode(
   board: Board,
   shard: BoardShard,
   nodes: readonly BoardNode[],

@@ -4,7 +4,7 @@
  *
  * 1. Continue the moves that have begun (`keep-copies.ts`).
  * 2. Place missing copies, and those of leaving nodes (`place-copies.ts`).
- * 3. Move copies from nodes that have no memory for them (`relieve-nodes.ts`).
+ * 3. Move copies from lost nodes (`replace-lost-copies.ts`), and from those that have no memory for them (`relieve-nodes.ts`).
  * 4. Spread copies over hosts and zones (`spread-copies.ts`).
  * 5. Even out the data and the load of nodes (`balance-nodes.ts`).
  */
@@ -16,6 +16,7 @@ import { listMoves } from './list-moves.ts';
 import { choosePreferredLeaders, placeMissingCopies } from './place-copies.ts';
 import type { Placement, PlacementProblem, PlannerInput } from './placement.ts';
 import { relieveFullNodes } from './relieve-nodes.ts';
+import { replaceLostCopies } from './replace-lost-copies.ts';
 import { crowdingOf, spreadCopies } from './spread-copies.ts';
 
 /**
@@ -36,6 +37,7 @@ export function planPlacement(input: PlannerInput): Placement {
 function placeCopies(input: PlannerInput) {
   const board = new Board(input, (shard, nodeOf) => keepCopies(input, shard, nodeOf));
   const incomplete = placeMissingCopies(board, input);
+  replaceLostCopies(board, input);
   relieveFullNodes(board, input);
   choosePreferredLeaders(board, input);
   return { board, problem: findProblem(board, input, incomplete) };

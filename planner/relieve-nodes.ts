@@ -10,7 +10,8 @@ export function relieveFullNodes(board: Board, { nodes, shards }: PlannerInput):
   for (const node of board.nodes) {
     // A leaving node is also `Away` if its data fits nowhere else. It doesn't need to catch up.
     const isInSync = ({ index }: BoardShard) => shards[index]?.inSync.has(node.name) === true;
-    if (nodes[node.index]?.state !== 'Away' || node.copies.every(isInSync)) continue;
+    const state = nodes[node.index]?.state;
+    if ((state !== 'Away' && state !== 'Lost') || node.copies.every(isInSync)) continue;
     const largestFirst = node.copies.toSorted((left, right) => right.bytes - left.bytes);
     for (const shard of largestFirst) {
       if (node.bytes <= node.capacityBytes || shard.bytes === 0) break;

@@ -14,14 +14,6 @@ describe('nodes whose data must leave', () => {
   });
   afterEach(() => world[Symbol.asyncDispose]());
 
-  /** Names of the nodes that hold copies in sync, by shard. */
-  function holders(): string[][] {
-    return world
-      .list(resourceTypes.Lease)
-      .flatMap(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync'] ?? [])
-      .map((set) => set.split(',').map((member) => member.replace(/\/.*/, '')));
-  }
-
   /** Nodes that led a shard, or held a copy without another one, when their pods were deleted. */
   function watchLosses(): { deleted: string[]; lost: string[] } {
     const seen = { deleted: [] as string[], lost: [] as string[] };
@@ -29,7 +21,9 @@ describe('nodes whose data must leave', () => {
       if (resource.kind !== 'Pod' || after !== undefined || before === undefined) return;
       const { name } = before.metadata;
       seen.deleted.push(name);
-      if (holders().some((nodes) => nodes.every((node) => node === name))) seen.lost.push(name);
+      if (world.listInSync().some((nodes) => nodes.every((node) => node === name))) {
+        seen.lost.push(name);
+      }
     });
     return seen;
   }
@@ -85,7 +79,7 @@ describe('nodes whose data must leave', () => {
     world.kubernetes.cordonedHosts.add('host-1');
     await world.settle();
     expect(leaders()).not.to.include('demo-1');
-    expect(holders().every((nodes) => nodes.includes('demo-1'))).to.equal(true);
+    expect(world.listInSync().every((nodes) => nodes.includes('demo-1'))).to.equal(true);
     world.kubernetes.cordonedHosts.clear();
     await world.settle();
     expect(leaders()).to.include('demo-1');
@@ -108,7 +102,7 @@ describe('nodes whose data must leave', () => {
     expect(world.reasonOf('Evictable')).to.equal('MovingData');
     expect(evictablePods()).to.deep.equal([]);
     await world.settle();
-    expect(holders().flat()).not.to.include('demo-1');
+    expect(world.listInSync().flat()).not.to.include('demo-1');
     expect(evictablePods()).to.deep.equal(['demo-1']);
     expect(world.reasonOf('Evictable')).to.equal('OneAtATime');
   });
@@ -153,13 +147,13 @@ describe('nodes whose data must leave', () => {
     await world.settle();
     world.offsetMs += limits.unhealthyAfterMs * 2;
     await world.settle();
-    expect(holders().some((nodes) => nodes.length < 2)).to.equal(true);
+    expect(world.listInSync().some((nodes) => nodes.length < 2)).to.equal(true);
     world.offsetMs += 600_000;
     await world.settle();
-    expect(holders().every((nodes) => nodes.length === 2)).to.equal(true);
-    expect(holders().flat()).not.to.include('demo-3');
+    expect(world.listInSync().every((nodes) => nodes.length === 2)).to.equal(true);
+    expect(world.listInSync().flat()).not.to.include('demo-3');
     world.kubernetes.broken.clear();
     await world.settle(60);
-    expect(holders().flat()).to.include('demo-3');
+    expect(world.listInSync().flat()).to.include('demo-3');
   });
 });

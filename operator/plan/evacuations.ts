@@ -7,11 +7,11 @@
  *   would be lost with them.
  */
 import { limits } from '../limits.ts';
-import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { planReplacement } from './plan-replacement.ts';
 import { conditionOf, isReady, isTerminating, passesProbe } from './pod-health.ts';
-import { remainingNodes } from './remaining-nodes.ts';
+import { neededNodes, remainingNodes } from './remaining-nodes.ts';
 
 export function findEvacuations(context: Context): ReadonlySet<string> {
   const { observed, cluster } = context;
@@ -37,7 +37,7 @@ export function nodesOnCordonedHosts({ observed, hosts }: Context): ObservedNode
 function nodesAwayForLong(context: Context): string[] {
   const { observed, cluster, findings, nowMs } = context;
   const waitMs = cluster.spec.failover.replaceNodeAfterSeconds * 1000;
-  return stayingNodes(observed).flatMap((node) => {
+  return neededNodes(observed).flatMap((node) => {
     const sinceMs = awaySinceMs(context, node);
     if (sinceMs === undefined) return [];
     const leftMs = sinceMs + waitMs - nowMs;

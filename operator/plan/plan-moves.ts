@@ -16,6 +16,8 @@ export interface MoveInput {
   readonly balance: boolean;
   /** True for a copy that must not run now. If it has begun, it is taken back. */
   readonly mustWait?: (move: PlannedMove) => boolean;
+  /** False for a shard that can't send a copy now. Its moves must not delay those of others. */
+  readonly hasLeader?: (shard: number) => boolean;
 }
 
 export interface MovePlan {
@@ -64,6 +66,7 @@ export function planMoves({
   maxConcurrentMoves,
   balance,
   mustWait = () => false,
+  hasLeader = () => true,
 }: MoveInput): MovePlan {
   const running: PlannedMove[] = [];
   const waiting: PlannedMove[] = [];
@@ -79,7 +82,7 @@ export function planMoves({
     if (!move.isNecessary && !balance) proposed.push(move);
     else if (move.kind === 'Leader') continue;
     else if (free > 0 && move.canStart && !mustWait(move)) {
-      free--;
+      if (hasLeader(move.shard)) free--;
       if (move.isNecessary) optionalCopiesMax = free;
       running.push(move);
     } else waiting.push(move);

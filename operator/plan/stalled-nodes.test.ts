@@ -1,4 +1,3 @@
-import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
@@ -19,10 +18,6 @@ describe('a ready node that never catches up', () => {
     world.kubernetes.stuck.add('demo-1');
     world.kubernetes.restartContainer('demo-1');
   }
-  const listInSync = (): string[] =>
-    world
-      .list(resourceTypes.Lease)
-      .flatMap(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync'] ?? []);
 
   it('is named in a condition and an Event until it is in sync', async () => {
     await stallNode();
@@ -67,7 +62,7 @@ describe('a ready node that never catches up', () => {
     await world.passMinutes(6);
     world.editSpec({ nodes: 6 });
     await world.passMinutes(1);
-    for (const node of [3, 4, 5]) expect(listInSync().join()).to.contain(`demo-${node}`);
+    for (const node of [3, 4, 5]) expect(world.listInSync().join()).to.contain(`demo-${node}`);
   });
 
   it('does not stop new copies for a dead node', async () => {
@@ -75,7 +70,7 @@ describe('a ready node that never catches up', () => {
     await world.settle();
     world.kubernetes.breakPod('demo-2');
     await world.passMinutes(12);
-    for (const members of listInSync()) expect(members.split(',').length).to.be.at.least(2);
+    for (const members of world.listInSync()) expect(members.length).to.be.at.least(2);
   });
 
   it('lets the autoscaler add nodes, but not remove any', async () => {

@@ -76,13 +76,14 @@ function planWantedPlacement(context: Context): WantedPlacement {
     maxConcurrentMoves,
     balance: mode === 'Automatic',
     mustWait: (move) => awaitsReadyTarget(observed, move) || losesCopy(move),
+    hasLeader: (shard) => copiesOf(observed)(shard).leader !== undefined,
   });
   const { proposed } = moves;
   const rebalance = proposeRebalance(cluster, { approved, proposed, shards: input.shards });
   return { ...moves, ...evacuation, stalled, awaitsFigures, rebalance };
 }
 
-/** Plans without the evacuated nodes. If their data fits nowhere, it takes a detour or stays. */
+/** Plans without the evacuated nodes. If their data fits nowhere, only copies take a detour, and others get a partial repair. */
 function planEvacuation(context: Context, plan: PlannerInput, evacuated: ReadonlySet<string>) {
   const planWithout = (leaving: ReadonlySet<string>) => {
     const input = { ...plan, nodes: markLeavingNodes(context, plan.nodes, leaving) };
@@ -93,16 +94,28 @@ function planEvacuation(context: Context, plan: PlannerInput, evacuated: Readonl
   const direct = problem === undefined ? wanted : planWithout(new Set());
   const hasOneCopy = plan.replicationFactor === 1;
   const detour = hasOneCopy && problem ? planDetour(context, plan, evacuated) : undefined;
+  const repair = !hasOneCopy && problem ? planPartialRepair(context, plan, evacuated) : undefined;
   const isStuck = detour === undefined ? problem !== undefined : detour.isStuck === true;
   const hasData = (name: string) => isNamed(context.observed, name);
   return {
-    chosen: detour ?? direct,
+    chosen: detour ?? repair ?? direct,
     problems: direct.placement.problems,
     stuckEvacuation: isStuck ? problem : undefined,
     needsAllPods: hasOneCopy && !isStuck && [...evacuated].some(hasData),
     isDetour: detour !== undefined,
     awaited: detour?.awaited,
   };
+}
+
+/** Replaces the copies of lost nodes as far as possible. That can need the leaving nodes, so a scale-in pauses. */
+function planPartialRepair(context: Context, plan: PlannerInput, lost: ReadonlySet<string>) {
+  const nodes = plan.nodes.map((node, index): PlannerNode => {
+    if (lost.has(node.name)) return { ...node, state: 'Lost' };
+    if (node.state !== 'Leaving') return node;
+    return { ...node, state: isReady(context.observed.nodes[index]?.pod) ? 'Serving' : 'Away' };
+  });
+  const input = { ...plan, nodes, balance: false };
+  return { input, placement: planPlacement(input) };
 }
 
 function markLeavingNodes(

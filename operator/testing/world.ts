@@ -238,6 +238,13 @@ export class World<Api extends WorldApi = FakeApi> implements AsyncDisposable {
     }
   }
 
+  /** Returns the nodes in the in-sync set of each shard. */
+  listInSync(): string[][] {
+    return this.list(resourceTypes.Lease)
+      .flatMap(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync'] ?? [])
+      .map((set) => set.split(',').map((member) => member.replace(/\/.*/, '')));
+  }
+
   condition(type: string) {
     return this.cluster.status?.conditions?.find((condition) => condition.type === type);
   }
