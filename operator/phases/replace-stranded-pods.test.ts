@@ -30,4 +30,27 @@ describe('pods with volumes that have restarted with a wrong image', () => {
       });
     }
   }
+
+  it('ask for their persistence if it was turned off meanwhile', async () => {
+    await using world = await World.start();
+    world.create({ replicationFactor: 2, persistence });
+    await world.settle();
+    world.kubernetes.brokenImages.add('r-db:typo');
+    world.editSpec({ image: 'r-db:typo' });
+    await world.settle(60);
+    for (const { metadata } of world.list(resourceTypes.Pod)) {
+      world.kubernetes.broken.add(metadata.name);
+      world.tools.history.recordEndedPod(metadata.uid ?? '');
+      world.kubernetes.removePod(metadata.name);
+    }
+    await world.settle(60);
+    world.editSpec({ image: 'r-db:new', persistence: undefined });
+    await world.passMinutes(2);
+    expect(world.condition('Degraded')?.message).to.contain('set persistence.mode to Log again');
+    world.kubernetes.broken.clear();
+    world.editSpec({ persistence });
+    await world.passMinutes(1);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+    expect(world.kubernetes.copies.losses).to.deep.equal([]);
+  });
 });

@@ -15,6 +15,7 @@ export function deletedClaimsText(observed: Observed): string | undefined {
   const first = observed.nodes.length === 1 ? ', first add a second node, and then run' : '';
   return (
     `PersistentVolumeClaims ${namesText(nodes.map((node) => claimOfNode(node.name)))} were deleted, and end with their pods. ` +
+    (observed.cluster.spec.hibernate === true ? 'The hibernation waits for new ones. ' : '') +
     `For new volumes${first}: kubectl -n ${namespace} rollout restart statefulset/${name}`
   );
 }

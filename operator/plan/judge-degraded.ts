@@ -9,6 +9,7 @@ import {
 import { limits } from '../limits.ts';
 import type { Failover } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { makesClaims } from '../specs/volumes.ts';
 import {
   blockedCopiesText,
   faultText,
@@ -56,6 +57,8 @@ export function judgeDegraded(
   if (findings.blockedCopies.size > 0) faults.push(['DiskFailing', blockedCopiesText(context)]);
   const unhealthy = nodesText(context, 'NodesUnhealthy');
   if (unhealthy !== '') faults.push(['NodesUnhealthy', unhealthy]);
+  const keptTemplate = keptTemplateText(context);
+  if (keptTemplate !== undefined) faults.push(['NodesUnhealthy', keptTemplate]);
   const cutOff = cutOffText(context);
   if (cutOff !== undefined) faults.push(['NodesCutOff', cutOff]);
   const deletedClaims = deletedClaimsText(observed);
@@ -80,6 +83,14 @@ function degradedFinding(
   text: string,
 ): NewCondition {
   return newCondition('Degraded', reason, text);
+}
+
+/** The StatefulSet keeps its claims and its template while only the volumes have the data of a shard. */
+function keptTemplateText({ findings, resolved }: Context): string | undefined {
+  const { statefulSet, nodeFaults } = findings;
+  const keepsClaims = resolved.persistence === undefined && statefulSet && makesClaims(statefulSet);
+  if (!keepsClaims || nodeFaults.size === 0) return undefined;
+  return 'Pods keep their old spec until they have read their volumes. To change it now, set persistence.mode to Log again';
 }
 
 function leasesText({ findings }: Context): string {
