@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { epoch, generation, incarnation } from '../replication/core/identity.ts';
 import { start } from '../replication/core/position.ts';
+import { limits } from './limits.ts';
 import { listLogFiles } from './log-reader.ts';
 import { NodeVolume } from './node-volume.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
@@ -64,7 +65,7 @@ describe('a volume that loses its last file after it was opened', () => {
     const loading = volume
       .loadCopy(0, { create() {}, complete() {}, apply: () => true, install: () => 'installed' })
       .catch(String);
-    await scheduler.advance(0);
+    await scheduler.advance(limits.gatherLoadsMs);
     expect(await loading).to.match(/is damaged: it ends at byte \d+ instead of \d+/);
   });
 });

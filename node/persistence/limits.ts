@@ -52,6 +52,8 @@ export const limits = {
   lockPollMs: 20,
   /** The engine is busy, so the same call is repeated. */
   busyMs: 1,
+  /** Shards ask for their copies from separate timers. One that misses a pass through the log must wait for the next. */
+  gatherLoadsMs: 20,
   /** A log below this size is never compacted. */
   compactBytesMin: 256 * 2 ** 20,
   /** The log is compacted when it is so many times as long as all copies together. */

@@ -31,7 +31,7 @@ const collectTexts = (texts: string[]): LoadedCopy => ({
 async function loadTexts({ volume, scheduler }: Opened, shard: number): Promise<string[]> {
   const texts: string[] = [];
   const loaded = volume.loadCopy(shard, collectTexts(texts));
-  await scheduler.advance(0);
+  await scheduler.advance(limits.gatherLoadsMs);
   await loaded;
   return texts;
 }
@@ -53,6 +53,19 @@ const textsTo = (count: number): string[] =>
   Array.from({ length: count }, (_, index) => `entry ${index + 1}`);
 
 describe('NodeVolume', () => {
+  it('reads the log once for shards that ask for their copies one after the other', async () => {
+    const disk = new FakeDisk();
+    const first = await writeEntries(disk, 1);
+    first.volume.beginCopy(1, firstName, start);
+    first.volume.endCopy(1, new Uint8Array(0), 0);
+    await written(first.volume);
+    const again = await openVolume(disk);
+    const earlier = again.volume.loadCopy(0, collectTexts([]));
+    await again.scheduler.advance(2);
+    await Promise.all([earlier, loadTexts(again, 1)]);
+    expect(again.loading).to.deep.equal([2, 0]);
+  });
+
   it('loads what an earlier process wrote, in the same order', async () => {
     const disk = new FakeDisk();
     const { volume } = await openVolume(disk);
@@ -79,7 +92,7 @@ describe('NodeVolume', () => {
     const { volume, scheduler } = await openVolume(disk);
     const texts: string[] = [];
     const loading = volume.loadCopy(0, collectTexts(texts), true);
-    await scheduler.advance(0);
+    await scheduler.advance(limits.gatherLoadsMs);
     expect(await loading).to.deep.equal({
       applied: { epoch: 1, sequence: 2 },
       pending: [entryOf(3, 'entry 3')].map((one) => ({

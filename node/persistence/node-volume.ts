@@ -217,7 +217,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     return new Promise((resolve, reject) => {
       this.#loads.push({ load, resolve, reject });
       // The Leases of all shards arrive together. So one pass through the log loads all copies.
-      scheduler.after(0, () => void this.#loadCopies());
+      scheduler.after(limits.gatherLoadsMs, () => void this.#loadCopies());
     });
   }
 

@@ -108,7 +108,7 @@ async function loadShard({ volume, scheduler }: Opened): Promise<string[]> {
     },
     complete: () => {},
   });
-  await scheduler.advance(0);
+  await scheduler.advance(limits.gatherLoadsMs);
   await loaded;
   return texts;
 }

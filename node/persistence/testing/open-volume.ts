@@ -21,6 +21,8 @@ export interface Opened {
   readonly failures: Error[];
   /** The reports to `onUnsynced`. */
   readonly unsynced: (number | undefined)[];
+  /** The reports to `onLoading`. */
+  readonly loading: number[];
 }
 
 export async function openVolume(
@@ -35,6 +37,7 @@ export async function openVolume(
   const diskWorks: boolean[] = [];
   const failures: Error[] = [];
   const unsynced: (number | undefined)[] = [];
+  const loading: number[] = [];
   const volume = new NodeVolume({
     ...{ folder: 'data', owner, disk, scheduler, syncsAlways },
     lock: async () => ({ [Symbol.dispose]: () => {} }),
@@ -42,10 +45,11 @@ export async function openVolume(
     onDiskChange: (problem) => diskWorks.push(problem === undefined),
     onFailure: (error) => failures.push(error),
     onUnsynced: (sinceMs) => unsynced.push(sinceMs),
+    onLoading: (count) => loading.push(count),
     sizes: { fileBytes: 20_000, compactBytesMin: 60_000 },
   });
   const copies = await volume.open(source);
-  return { source, volume, copies, scheduler, warnings, diskWorks, failures, unsynced };
+  return { source, volume, copies, scheduler, warnings, diskWorks, failures, unsynced, loading };
 }
 
 export function entryOf(sequence: number, text: string, inEpoch = 1): LogEntry {
