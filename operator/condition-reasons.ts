@@ -260,7 +260,7 @@ export const reasons = {
     Blocked: {
       status: false,
       meaning:
-        'A fault prevents the change. The fault of a pod counts after Degraded has reported it for a minute.',
+        'A fault prevents the change. The fault of a pod counts after Degraded has reported it for a minute. During a rollout, the reason stays ReplacingNodes.',
       action: 'See the conditions Degraded and ConfigurationValid.',
     },
     Paused: { status: false, meaning: 'spec.paused is true.', action: 'Set spec.paused to false.' },
