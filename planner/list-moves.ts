@@ -42,6 +42,7 @@ function movesOf(cluster: Cluster, shard: PlannerShard, planned: BoardShard): Pl
   const names = planned.holders.map(({ name }) => name);
   const removed = assignment.filter((name) => !names.includes(name));
   const added = planned.holders.filter(({ name }) => {
+    if (cluster.nodeOf.get(name)?.state === 'Lost' && assignment.includes(name)) return false;
     const isWhole = name === leader || inSync.has(name);
     // A node that only restarts has lost its copy, but does not move.
     return !isWhole && (removed.length > 0 || !assignment.includes(name));

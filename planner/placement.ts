@@ -5,7 +5,7 @@
  * - `Away`: it has not been ready for some time, or it is stalled. Its copies stay, and new ones go to
  *   other nodes if possible.
  * - `Draining`: like `Away`, and other nodes lead its shards. The host of the node will be shut down.
- * - `Lost`: like `Away`, and its copies move to other nodes as far as those can take them.
+ * - `Lost`: like `Away`, and its copies that are not in sync move to nodes that can take them.
  * - `Leaving`: all its copies move to other nodes.
  */
 export type PlannerNodeState = 'Serving' | 'Away' | 'Draining' | 'Lost' | 'Leaving';

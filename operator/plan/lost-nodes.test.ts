@@ -38,6 +38,7 @@ describe('nodes that stay away, while not all of their copies can be replaced', 
     await start({ nodes: 4, replicationFactor: 3 });
     await loseNodes(0, 1);
     expect(countCopies()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+    expect(world.cluster.status?.moves).to.equal(undefined);
     await expectRecovery();
   });
 
@@ -76,6 +77,17 @@ describe('nodes that stay away, while not all of their copies can be replaced', 
     expect(Math.min(...countCopies())).to.equal(2);
     await expectRecovery();
   });
+
+  for (const nodes of [4, 2]) {
+    it(`are not replaced by a stalled node, with ${nodes} wanted nodes`, async () => {
+      await start({ nodes: 4, shards: 12, replicationFactor: 2 });
+      world.kubernetes.stuck.add('demo-2');
+      world.editSpec({ nodes });
+      await loseNodes(1);
+      await world.passMinutes(6);
+      expect(Math.min(...countCopies())).to.equal(2);
+    });
+  }
 
   it('are replaced although other shards have lost all copies', async () => {
     const failover = { ...defaultSpec.failover, totalLoss: 'Hold' } as const;

@@ -73,6 +73,14 @@ describe('a ready node that never catches up', () => {
     for (const members of world.listInSync()) expect(members.length).to.be.at.least(2);
   });
 
+  it('is replaced if shards refuse writes without it', async () => {
+    await stallNode({ nodes: 5 });
+    world.kubernetes.stuck.add('demo-0');
+    world.kubernetes.restartContainer('demo-0');
+    await world.passMinutes(6);
+    for (const members of world.listInSync()) expect(members.length).to.be.at.least(2);
+  });
+
   it('lets the autoscaler add nodes, but not remove any', async () => {
     await stallNode({ nodes: 6, autoscaling });
     await world.passMinutes(10);

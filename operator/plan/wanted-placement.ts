@@ -20,7 +20,7 @@ import { plannerInput } from './planner-input.ts';
 import { isReady } from './pod-health.ts';
 import { approvedMoves, proposeRebalance, withApprovedMoves } from './rebalance-proposal.ts';
 import { isNamed } from './remaining-nodes.ts';
-import { copiesOf } from './serving-copies.ts';
+import { copiesOf, ledShards } from './serving-copies.ts';
 import { findStalledNodes, listCopyTargets } from './stalled-nodes.ts';
 
 export interface WantedPlacement extends MovePlan {
@@ -59,13 +59,17 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const evacuated = findEvacuations(context);
   const failing = findLastingDiskFailures(context);
   const stalled = new Set([...failing, ...findStalledNodes(context)]);
-  // Copies that must leave a node avoid stalled ones. At other times, the balance must be able to relieve them.
   const isAnyLeaving = evacuated.size > 0 || observed.nodes.some(({ isLeaving }) => isLeaving);
-  const nodes = isAnyLeaving ? avoidNodes(input.nodes, stalled) : input.nodes;
+  // Copies that must leave a node avoid stalled ones. At other times, the balance must be able to relieve them.
+  const stalledState = needsRepair(context, evacuated) ? 'Lost' : isAnyLeaving ? 'Away' : 'Serving';
+  const nodes = input.nodes.map(
+    (node): PlannerNode =>
+      node.state === 'Serving' && stalled.has(node.name) ? { ...node, state: stalledState } : node,
+  );
   const shards = withOperations(context, withApprovedMoves(input.shards, approved));
   const { mode, maxConcurrentMoves } = cluster.spec.rebalance;
   const plan = { ...input, nodes, shards, balance: mayBalance, copiesAtOnce: maxConcurrentMoves };
-  const { chosen, ...evacuation } = planEvacuation(context, plan, evacuated);
+  const { chosen, ...evacuation } = planEvacuation(context, plan, { evacuated, stalled });
   // Without a failing disk, a begun copy continues, because it may only be slow.
   const losesCopy = ({ shard, from = '', to }: PlannedMove) =>
     isAnyLeaving && failing.has(to) && copiesOf(observed)(shard).inSync.has(from);
@@ -84,7 +88,11 @@ function planWantedPlacement(context: Context): WantedPlacement {
 }
 
 /** Plans without the evacuated nodes. If their data fits nowhere, only copies take a detour, and others get a partial repair. */
-function planEvacuation(context: Context, plan: PlannerInput, evacuated: ReadonlySet<string>) {
+function planEvacuation(
+  context: Context,
+  plan: PlannerInput,
+  { evacuated, stalled }: Record<'evacuated' | 'stalled', ReadonlySet<string>>,
+) {
   const planWithout = (leaving: ReadonlySet<string>) => {
     const input = { ...plan, nodes: markLeavingNodes(context, plan.nodes, leaving) };
     return { input, placement: planPlacement(input) };
@@ -94,7 +102,8 @@ function planEvacuation(context: Context, plan: PlannerInput, evacuated: Readonl
   const direct = problem === undefined ? wanted : planWithout(new Set());
   const hasOneCopy = plan.replicationFactor === 1;
   const detour = hasOneCopy && problem ? planDetour(context, plan, evacuated) : undefined;
-  const repair = !hasOneCopy && problem ? planPartialRepair(context, plan, evacuated) : undefined;
+  const repair =
+    !hasOneCopy && problem ? planPartialRepair(context, plan, evacuated.union(stalled)) : undefined;
   const isStuck = detour === undefined ? problem !== undefined : detour.isStuck === true;
   const hasData = (name: string) => isNamed(context.observed, name);
   return {
@@ -131,10 +140,12 @@ function markLeavingNodes(
   });
 }
 
-function avoidNodes(nodes: readonly PlannerNode[], avoided: ReadonlySet<string>): PlannerNode[] {
-  return nodes.map((node) =>
-    node.state === 'Serving' && avoided.has(node.name) ? { ...node, state: 'Away' } : node,
-  );
+/** True if a node is lost, or if a shard refuses writes. Then copies must not wait for a stalled node. */
+function needsRepair({ observed, cluster, resolved }: Context, lost: ReadonlySet<string>): boolean {
+  const refusesWrites = (shard: number) =>
+    copiesOf(observed)(shard).inSync.size < resolved.minInSyncReplicas;
+  if (cluster.spec.replicationFactor === 1) return false;
+  return lost.size > 0 || ledShards(observed).values().some(refusesWrites);
 }
 
 function withOperations(
