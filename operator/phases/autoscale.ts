@@ -11,7 +11,7 @@ import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { toPlanNodes } from '../plan/current-assignments.ts';
 import { countSharedPlaces } from '../plan/fullest-node.ts';
-import { sampleOf } from '../plan/load-history.ts';
+import { type LoadSample, sampleOf } from '../plan/load-history.ts';
 import {
   type NodeCountDecision,
   planNodeCount,
@@ -101,7 +101,7 @@ function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDe
   const nodes = wantedNodes(cluster);
   const isChanging = isClusterChanging(context);
   // While data moves, some of it is on more nodes than usual.
-  const sample = isChanging ? undefined : sampleOf(figures, observed.nodes.length);
+  const sample = isChanging ? undefined : measureLoad(context);
   const keepMs = Math.max(targets.scaleInDelaySeconds * 1000, limits.growthWindowMs);
   const history = tools.history.recordLoad(cluster.metadata.uid, sample, keepMs);
   if (sample === undefined) {
@@ -123,6 +123,18 @@ function decideNodeCount(context: Context, targets: ScalingTargets): NodeCountDe
   // Samples of a stuck cluster lack some copies, so they prove no low load.
   const provenMs = decision.reason === 'LowLoad' ? targets.scaleInDelaySeconds * 1000 : 0;
   return isWhole && wholeMs >= provenMs ? decision : undefined;
+}
+
+/** The memory of a stalled node lacks its missing copies, so the sizes of the shards count, too. */
+function measureLoad(context: Context): LoadSample | undefined {
+  const { cluster, figures, observed } = context;
+  const sample = sampleOf(figures, observed.nodes.length);
+  if (sample === undefined || wantedPlacement(context).stalled.size === 0) {
+    return sample;
+  }
+  const oneCopy = [...(figures?.shards?.values() ?? [])].reduce((sum, { bytes }) => sum + bytes, 0);
+  const usedBytes = Math.max(sample.usedBytes, oneCopy * cluster.spec.replicationFactor);
+  return { ...sample, usedBytes };
 }
 
 /** True while nodes start, restart or leave, or while copies move. Changes that are stuck don't count. */

@@ -81,6 +81,25 @@ describe('a ready node that never catches up', () => {
     for (const members of world.listInSync()) expect(members.length).to.be.at.least(2);
   });
 
+  it('is also replaced on a cordoned host', async () => {
+    world.kubernetes.zones.set('host-3', 'z4');
+    await stallNode({ nodes: 4, minInSyncReplicas: 3 });
+    world.kubernetes.cordonedHosts.add('host-1');
+    await world.passMinutes(6);
+    for (const members of world.listInSync()) expect(members).to.have.length(3);
+  });
+
+  it('does not hide the memory of its missing copies from the autoscaler', async () => {
+    for (let shard = 0; shard < 12; shard++) {
+      world.loads.set(shard, { bytes: world.budgetBytes / 15 });
+    }
+    // The average of two nodes at 80 % and an empty one.
+    world.memoryUsed = 0.54;
+    await stallNode({ autoscaling });
+    await world.passMinutes(17);
+    expect(world.cluster.status?.targetNodes).to.equal(6);
+  });
+
   it('lets the autoscaler add nodes, but not remove any', async () => {
     await stallNode({ nodes: 6, autoscaling });
     await world.passMinutes(10);

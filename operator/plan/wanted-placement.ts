@@ -60,8 +60,9 @@ function planWantedPlacement(context: Context): WantedPlacement {
   const failing = findLastingDiskFailures(context);
   const stalled = new Set([...failing, ...findStalledNodes(context)]);
   const isAnyLeaving = evacuated.size > 0 || observed.nodes.some(({ isLeaving }) => isLeaving);
+  const isAnyLost = evacuated.size > 0 && cluster.spec.replicationFactor > 1;
   // Copies that must leave a node avoid stalled ones. At other times, the balance must be able to relieve them.
-  const stalledState = needsRepair(context, evacuated) ? 'Lost' : isAnyLeaving ? 'Away' : 'Serving';
+  const stalledState = isAnyLost ? 'Lost' : isAnyLeaving ? 'Away' : 'Serving';
   const nodes = input.nodes.map(
     (node): PlannerNode =>
       node.state === 'Serving' && stalled.has(node.name) ? { ...node, state: stalledState } : node,
@@ -102,8 +103,11 @@ function planEvacuation(
   const direct = problem === undefined ? wanted : planWithout(new Set());
   const hasOneCopy = plan.replicationFactor === 1;
   const detour = hasOneCopy && problem ? planDetour(context, plan, evacuated) : undefined;
+  const needsRepair = problem !== undefined || (stalled.size > 0 && refusesWrites(context));
   const repair =
-    !hasOneCopy && problem ? planPartialRepair(context, plan, evacuated.union(stalled)) : undefined;
+    !hasOneCopy && needsRepair
+      ? planPartialRepair(context, plan, evacuated.union(stalled))
+      : undefined;
   const isStuck = detour === undefined ? problem !== undefined : detour.isStuck === true;
   const hasData = (name: string) => isNamed(context.observed, name);
   return {
@@ -140,12 +144,12 @@ function markLeavingNodes(
   });
 }
 
-/** True if a node is lost, or if a shard refuses writes. Then copies must not wait for a stalled node. */
-function needsRepair({ observed, cluster, resolved }: Context, lost: ReadonlySet<string>): boolean {
-  const refusesWrites = (shard: number) =>
-    copiesOf(observed)(shard).inSync.size < resolved.minInSyncReplicas;
-  if (cluster.spec.replicationFactor === 1) return false;
-  return lost.size > 0 || ledShards(observed).values().some(refusesWrites);
+/** True if a shard has a leader, but too few copies in sync. */
+function refusesWrites({ observed, resolved }: Context): boolean {
+  const copies = copiesOf(observed);
+  return [...ledShards(observed)].some(
+    (shard) => copies(shard).inSync.size < resolved.minInSyncReplicas,
+  );
 }
 
 function withOperations(
