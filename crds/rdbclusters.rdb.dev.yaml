@@ -2297,8 +2297,8 @@ spec:
                   type: boolean
                 paused:
                   description: >-
-                    If true, the operator changes nothing. It still updates the status, sends Events, applies
-                    whenDeleted Retain, and lets you delete the cluster.
+                    If true, the operator changes nothing. It still updates the status and the PodDisruptionBudget,
+                    sends Events, applies whenDeleted Retain, and lets you delete the cluster.
                   type: boolean
                   default: false
             status:

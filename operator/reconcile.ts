@@ -18,7 +18,7 @@ import { endImports, runImports } from './jobs/run-imports.ts';
 import { annotationOf, keyOf, type ObjectKey } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { isApiError, type View } from './object-api.ts';
-import { annotations } from './object-names.ts';
+import { annotations, objectNames } from './object-names.ts';
 import { observeCluster } from './observe-cluster.ts';
 import { autoscale } from './phases/autoscale.ts';
 import { carryOutRequests } from './phases/carry-out-requests.ts';
@@ -29,7 +29,7 @@ import { ensurePeerSecret } from './phases/ensure-peer-secret.ts';
 import { endedPodsOf, hibernate } from './phases/hibernate.ts';
 import { retainVolumes } from './phases/manage-volumes.ts';
 import { moveEmptyPod } from './phases/move-empty-pod.ts';
-import { provisionObjects } from './phases/provision-objects.ts';
+import { ensureDisruptionBudget, provisionObjects } from './phases/provision-objects.ts';
 import { recoverShards } from './phases/recover-shards.ts';
 import { recreateLeases } from './phases/recreate-leases.ts';
 import { reinstateReplicas } from './phases/reinstate-replicas.ts';
@@ -171,9 +171,13 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     if (resolved.problems.length > 0) {
       hasTriedRecovery = true;
       await recoverDespiteFault(context);
-      return recordLostShards(context);
+      recordLostShards(context);
+      return await updateBudget(context, view);
     }
-    if (cluster.spec.paused) return await planWithoutChanges(context);
+    if (cluster.spec.paused) {
+      await planWithoutChanges(context);
+      return await updateBudget(context, view);
+    }
     if (await hibernate(context, view)) return;
     await provisionObjects(context, view);
     await checkLeases(context);
@@ -222,6 +226,16 @@ async function recoverDespiteFault(context: Context): Promise<void> {
   const holding: Context = { ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } };
   if (observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) await recoverShards(holding);
   await reinstateReplicas(holding);
+}
+
+/** Copies fall out of sync even while the spec is not applied. An old budget would then allow the eviction of the last one. */
+async function updateBudget(context: Context, view: View): Promise<void> {
+  const name = objectNames(context.cluster.metadata.name).disruptionBudget;
+  const known = await view.get(resourceTypes.PodDisruptionBudget, {
+    ...keyOf(context.cluster),
+    name,
+  });
+  if (known !== undefined) await ensureDisruptionBudget(context, view);
 }
 
 /** For a paused cluster: finds out what the operator would do, and changes nothing. */

@@ -59,6 +59,8 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
   findings.template = template;
   await checkKeptCertificates(context);
   await ensureOthers(context, view);
+  const pods = await countPods(context);
+  await ensureDisruptionBudget(context, view, pods);
   await ensureExternalServices(context);
   await ensureNetworkPolicy(context, view);
   await ensureLeases(context);
@@ -70,7 +72,7 @@ export async function provisionObjects(context: Context, view: View): Promise<vo
   // Only pods can read the volumes, which may have the data of shards without a Lease.
   const mayWait = observed.statefulSet === undefined && resolved.persistence === undefined;
   if (findings.shardsWithoutLease.size > 0 && mayWait) return;
-  const wanted = buildNextStatefulSet(context, template, await countPods(context));
+  const wanted = buildNextStatefulSet(context, template, pods);
   const statefulSet = await applyStatefulSet(context, wanted);
   if (statefulSet === undefined) return;
   findings.statefulSet = statefulSet;
@@ -105,11 +107,21 @@ async function ensureOthers(context: Context, view: View): Promise<void> {
       resourceTypes.Service,
       buildClientService(cluster, { hasEarlierNodes: isSeedNeeded(observed), isClosed }),
     ],
-    [resourceTypes.PodDisruptionBudget, buildDisruptionBudget(cluster, planEvictions(context))],
   ];
   for (const [resource, object] of wanted) {
     await applyObject(context, resource, object, await view.get(resource, keyOf(object)));
   }
+}
+
+/** `pods`: the size that the StatefulSet gets in this reconcile, if any. */
+export async function ensureDisruptionBudget(
+  context: Context,
+  view: View,
+  pods?: number,
+): Promise<void> {
+  const wanted = buildDisruptionBudget(context.cluster, planEvictions(context, pods));
+  const known = await view.get(resourceTypes.PodDisruptionBudget, keyOf(wanted));
+  await applyObject(context, resourceTypes.PodDisruptionBudget, wanted, known);
 }
 
 /** Creates the Services for clients outside of Kubernetes, and deletes those that are no longer wanted. */

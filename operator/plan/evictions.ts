@@ -12,12 +12,11 @@ import { type NewCondition, namesText, newCondition, rangesText } from '../condi
 import { limits } from '../limits.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
-import type { Resolved } from '../resolve-spec.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
 import { holdsOnlyCopy } from './plan-replacement.ts';
 import { isReady } from './pod-health.ts';
-import { remainingNodes } from './remaining-nodes.ts';
+import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 import { awaitsReadyTarget, wantedPlacement } from './wanted-placement.ts';
 
@@ -36,12 +35,28 @@ export interface Evictions {
   readonly givesUpData?: true;
 }
 
-export function planEvictions(context: Context): Evictions {
-  const { observed, resolved } = context;
+/** `podsMax`: the next size of the StatefulSet. The budget must be safe before and after that change. */
+export function planEvictions(context: Context, podsMax = Infinity): Evictions {
+  const { observed } = context;
+  const expected = podNodes(observed, podsMax);
+  const evictions = planEvictionsOfNodes(context, expected);
+  // Each ready pod that Kubernetes doesn't expect would allow one more eviction.
+  const surplus = observed.nodes
+    .filter(
+      (node) => !expected.includes(node) && isReady(node.pod) && !isNodeNeeded(observed, node),
+    )
+    .map(({ name }) => name);
+  return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
+}
+
+function planEvictionsOfNodes(context: Context, nodes: readonly ObservedNode[]): Evictions {
+  const { observed } = context;
   if (findCutOffNodes(context).length > 0) return { maxUnavailable: 0, blockers: [], shards: [] };
   const hasOneCopy = observed.cluster.spec.replicationFactor === 1;
-  if (hasOneCopy && remainingNodes(observed).length > 1) return planEvictionsOfOnlyCopies(context);
-  const evictions = planEvictionsOfCopies(observed, resolved);
+  if (hasOneCopy && remainingNodes(observed).length > 1) {
+    return planEvictionsOfOnlyCopies(context, nodes);
+  }
+  const evictions = planEvictionsOfCopies(context, nodes);
   const lacksHost = observed.nodes.some(({ pod }) => pod && pod.spec?.nodeName === undefined);
   if (evictions.shards.length === 0 || !lacksHost) return evictions;
   const exempt = new Set([...(evictions.exempt ?? []), ...findSpareDrainedNodes(context)]);
@@ -76,19 +91,21 @@ function findReadyDrainedNodes(context: Context): string[] {
 }
 
 /** The budget stays closed, because any pod could use an allowed eviction, also one with data. */
-function planEvictionsOfOnlyCopies(context: Context): Evictions {
+function planEvictionsOfOnlyCopies(context: Context, nodes: readonly ObservedNode[]): Evictions {
   const draining = findReadyDrainedNodes(context);
   const needed = findLastServingNodes(context.observed, draining);
   const { moving = [], exempt = [] } = Object.groupBy(draining, (name) =>
     needed.has(name) || holdsOnlyCopy(context.observed, name) ? 'moving' : 'exempt',
   );
   const closed = { maxUnavailable: 0, blockers: [], shards: [] };
-  const canMove = wantedPlacement(context).stuckEvacuation === undefined;
+  // A spec that is not applied must not give up data.
+  const isHeld = context.cluster.spec.paused || context.resolved.problems.length > 0;
+  const canMove = isHeld || wantedPlacement(context).stuckEvacuation === undefined;
   if (canMove || moving.length === 0) return { ...closed, moving, exempt };
   // Data that fits nowhere else must not block `kubectl drain` forever.
   if (moving.length === 1) return { ...closed, exempt: [...exempt, ...moving], givesUpData: true };
   // Only an open budget lets several such pods go one at a time, in any order.
-  return planEvictionsOfCopies(context.observed, context.resolved);
+  return planEvictionsOfCopies(context, nodes);
 }
 
 /** A second copy doesn't count if Kubernetes can evict it, too: its pod is not ready, or is drained. */
@@ -105,16 +122,18 @@ function findLastServingNodes(observed: Observed, draining: readonly string[]): 
   );
 }
 
-/** The nodes that have a pod, or should have one. */
-function podNodes({ nodes }: Observed): ObservedNode[] {
-  return nodes.filter(({ isLeaving, pod }) => !isLeaving || pod !== undefined);
+/** The nodes that have a pod, or should have one. Kubernetes doesn't miss pods beyond the size of the StatefulSet. */
+function podNodes({ nodes, statefulSet }: Observed, podsMax = Infinity): ObservedNode[] {
+  const replicas = Math.min(podsMax, Number(statefulSet?.spec?.['replicas'] ?? Infinity));
+  return nodes.filter(
+    ({ isLeaving, pod, ordinal }) => ordinal < replicas && (!isLeaving || pod !== undefined),
+  );
 }
 
 function planEvictionsOfCopies(
-  observed: Observed,
-  { minInSyncReplicas }: Pick<Resolved, 'minInSyncReplicas'>,
+  { observed, resolved: { minInSyncReplicas } }: Context,
+  nodes: readonly ObservedNode[],
 ): Evictions {
-  const nodes = podNodes(observed);
   const away = nodes.filter(({ pod }) => !isReady(pod)).map(({ name }) => name);
   const needed = neededCopies(observed, minInSyncReplicas);
   const copies = copiesOf(observed);
@@ -132,8 +151,9 @@ function planEvictionsOfCopies(
     return { maxUnavailable: observed.isBudgetClosed ? 0 : 1, blockers: away, shards: tight };
   }
   // Before any node is ready, there is no data to protect and no reason to change the budget.
-  const isServing = away.length < nodes.length;
-  return { maxUnavailable: isServing ? away.length + 1 : 1, blockers: [], shards: [] };
+  const exempt = away.length < nodes.length ? away : [];
+  // Without the exemption, each pod that gets ready would allow one more eviction of any other.
+  return { maxUnavailable: exempt.length + 1, blockers: [], shards: [], exempt };
 }
 
 /** A pod can stay ready when its copies fall out of sync, so Kubernetes doesn't count it as unavailable. */

@@ -1,0 +1,97 @@
+import type { V1PodDisruptionBudgetSpec } from '@kubernetes/client-node';
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import { World } from '../testing/world.ts';
+import { isReady } from './pod-health.ts';
+
+const { Pod, PodDisruptionBudget, StatefulSet } = resourceTypes;
+
+describe('the evictions that Kubernetes computes from the budget', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  const readBudget = () => world.get(PodDisruptionBudget, 'demo').spec as V1PodDisruptionBudgetSpec;
+  const listExempt = () => readBudget().selector?.matchExpressions?.[0]?.values ?? [];
+
+  /** The disruption controller expects as many pods as the StatefulSet wants, not as many as exist. */
+  function countAllowed(): number {
+    const selected = world
+      .list(Pod)
+      .filter(({ metadata }) => !listExempt().includes(metadata.name));
+    const replicas = Number(world.get(StatefulSet, 'demo').spec?.['replicas']);
+    const needed = Math.max(0, replicas - Number(readBudget().maxUnavailable));
+    return Math.max(0, selected.filter(isReady).length - needed);
+  }
+
+  it('stay at one while the pods of a scale-in end, and stop if a copy is out of sync', async () => {
+    world.kubernetes.graceMs = 3_600_000;
+    world.create({ nodes: 6, replicationFactor: 3 });
+    await world.settle();
+    world.editSpec({ nodes: 3 });
+    await world.passMinutes(1);
+    expect(world.list(Pod)).to.have.length(6);
+    expect(countAllowed()).to.equal(1);
+    world.kubernetes.cutOffFollowers.add('demo-1');
+    await world.settle();
+    expect(countAllowed()).to.equal(0);
+  });
+
+  for (const replicationFactor of [1, 3]) {
+    it(`never rise during changes of size, with ${replicationFactor} copies`, async () => {
+      world.create({ replicationFactor });
+      await world.settle();
+      const atRest = countAllowed();
+      let most = 0;
+      world.api.objects.onChange(() => {
+        most = Math.max(most, countAllowed());
+      });
+      for (const nodes of [6, 3]) {
+        world.editSpec({ nodes });
+        await world.passMinutes(1);
+        expect(world.list(Pod)).to.have.length(nodes);
+        expect(most, `${nodes} nodes`).to.equal(atRest);
+      }
+    });
+  }
+
+  it('stay at one if new pods get ready while no operator runs', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    for (const ordinal of [3, 4, 5]) world.kubernetes.broken.add(`demo-${ordinal}`);
+    world.editSpec({ nodes: 6 });
+    await world.settle();
+    expect(countAllowed()).to.equal(1);
+    world.kubernetes.broken.clear();
+    world.kubernetes.act();
+    expect(countAllowed()).to.equal(1);
+  });
+
+  for (const change of [{ paused: true }, { threads: 64 }]) {
+    it(`follow the copies with ${JSON.stringify(change)}`, async () => {
+      world.create({ replicationFactor: 3 });
+      await world.settle();
+      world.editSpec(change);
+      world.kubernetes.cutOffFollowers.add('demo-1');
+      await world.settle();
+      expect(countAllowed()).to.equal(0);
+      world.kubernetes.cutOffFollowers.clear();
+      await world.settle();
+      expect(countAllowed()).to.equal(1);
+    });
+
+    it(`give up no only copy with ${JSON.stringify(change)}`, async () => {
+      world.create();
+      await world.settle();
+      world.budgetBytes = 1000;
+      for (let shard = 0; shard < 6; shard++) world.loads.set(shard, { bytes: 400 });
+      world.editSpec(change);
+      world.kubernetes.cordonedHosts.add('host-1');
+      await world.settle();
+      expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
+    });
+  }
+});
