@@ -44,3 +44,6 @@ export const s3PartBytes = 16 * MiB;
 /** How often a request is sent while the store fails, and the time for each attempt. */
 export const s3AttemptsMax = 6;
 export const s3TimeoutMs = 300_000;
+
+/** The shortest time between two lines of progress in the log. */
+export const progressEveryMs = 10_000;

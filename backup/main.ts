@@ -13,6 +13,7 @@ import { type BackupArguments, readArguments, usage } from './backup-options.ts'
 import { createBackup } from './create-backup.ts';
 import { BackupError } from './errors.ts';
 import { connectMs } from './limits.ts';
+import { logProgress } from './log-progress.ts';
 import { listBackups, newestBackup } from './manifest.ts';
 import { restoreBackup } from './restore-backup.ts';
 import { deleteOldBackups } from './retention.ts';
@@ -24,6 +25,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => stop.abort(new BackupError(`ended by ${signal}`)));
 }
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
+const onProgress = logProgress((line) => process.stderr.write(`${line}\n`));
 
 await run().catch((error: unknown) => {
   // Errors of files have a code, such as ENOSPC.
@@ -62,7 +64,13 @@ async function create(
   client: Client,
   { store, key, keep, resultFile }: BackupArguments,
 ): Promise<void> {
-  const { name, manifest } = await createBackup({ client, store, key, signal: stop.signal });
+  const { name, manifest } = await createBackup({
+    client,
+    store,
+    key,
+    signal: stop.signal,
+    onProgress,
+  });
   const bytes = manifest.shards.reduce((sum, shard) => sum + shard.bytes, 0);
   print(`${name}: ${(bytes / 1e6).toFixed(1)} MB in ${store.name}`);
   if (keep !== undefined) {
@@ -85,7 +93,14 @@ async function restore(
   // Earlier evictions don't belong to this restore.
   await cluster.evictions.countNewEvictions();
   const { signal } = stop;
-  const { keys, problems } = await restoreBackup({ store, backup, key, openWriter, signal });
+  const { keys, problems } = await restoreBackup({
+    store,
+    backup,
+    key,
+    openWriter,
+    signal,
+    onProgress,
+  });
   print(`${keys} keys restored from ${backup}`);
   // The backup of a full cache can be slightly too large. That must not keep its Service closed.
   const evictions = await cluster.evictions.countNewEvictions();
