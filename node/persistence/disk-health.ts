@@ -88,3 +88,23 @@ export class DiskHealth {
     if (this.#problem !== undefined || sinceMs !== undefined) this.watch();
   }
 }
+
+/** Runs long work on a disk. Reports a problem while the work doesn't call `onProgress`, and its end after a success. */
+export async function watchProgress<T>(
+  options: Omit<DiskHealthOptions, 'waitsSinceMs'>,
+  work: (onProgress: () => void) => Promise<T>,
+): Promise<T> {
+  const { scheduler, onChange } = options;
+  let progressMs = scheduler.nowMs();
+  const health = new DiskHealth({ ...options, waitsSinceMs: () => progressMs });
+  health.watch();
+  try {
+    const result = await work(() => {
+      progressMs = scheduler.nowMs();
+    });
+    if (health.hasProblem) onChange(undefined);
+    return result;
+  } finally {
+    health.close();
+  }
+}

@@ -1,4 +1,4 @@
-import { settle } from '@r-db/kubernetes/testing/manual-scheduler.ts';
+import { ManualScheduler, settle } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -254,6 +254,22 @@ describe('NodeVolume', () => {
     expect(calls.sort()).to.deep.equal(['sync', 'write']);
     expect(volume.isFullFor('leader')).to.equal(true);
   });
+
+  for (const hanging of ['open', 'read', 'sync', 'syncFolder']) {
+    it(`reports a disk whose ${hanging} hangs at the start`, async () => {
+      const disk = new FakeDisk();
+      await writeEntries(disk, 1);
+      const { promise: hangs, resolve: repair } = Promise.withResolvers<void>();
+      disk.fault = (call) => (call === hanging ? hangs : undefined);
+      const scheduler = new ManualScheduler();
+      const opening = openVolume(disk, { scheduler });
+      await scheduler.advance(limits.checkMs * (limits.lateChecksMax + 1));
+      repair();
+      const { diskWorks, warnings } = await opening;
+      expect(diskWorks).to.deep.equal([false, true]);
+      expect(warnings.join()).to.contain('no answer for');
+    });
+  }
 
   it('reports a disk that hangs or works again, but not a host that was busy', async () => {
     const disk = new FakeDisk();

@@ -14,6 +14,7 @@ import type {
 import { CopyIndex } from './copy-index.ts';
 import { encodeNames, namesOf } from './copy-names.ts';
 import type { Disk } from './disk.ts';
+import { watchProgress } from './disk-health.ts';
 import { VolumeError } from './errors.ts';
 import { limits } from './limits.ts';
 import { CopyLoad } from './load-copies.ts';
@@ -87,9 +88,12 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const { folder, owner, disk, lock, scheduler, onFailure } = this.#options;
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
     this.#lock = await lock(folder);
-    await disk.makeFolder(this.#folder);
-    await checkOwner(disk, folder, owner);
-    const position = await this.#readIndex();
+    const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
+    const position = await watchProgress(watch, async (onProgress) => {
+      await disk.makeFolder(this.#folder);
+      await checkOwner(disk, folder, owner);
+      return await this.#readIndex(onProgress);
+    });
     this.#writer = new LogWriter({
       disk,
       folder: this.#folder,
@@ -112,11 +116,12 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   }
 
   /** Reads the log, and removes what a power failure has left after its end. */
-  async #readIndex(): Promise<number> {
+  async #readIndex(onProgress: () => void): Promise<number> {
     const { disk } = this.#options;
-    const { position, lost } = await readLog(disk, this.#folder, {}, (header, content) =>
-      this.#index.add(header, namesOf(header, content)),
-    );
+    const { position, lost } = await readLog(disk, this.#folder, {}, (header, content) => {
+      onProgress();
+      this.#index.add(header, namesOf(header, content));
+    });
     // The newest file goes first, so that a second failure leaves no gap.
     for (const { path } of lost.toReversed()) await disk.remove(path);
     const files = await listLogFiles(disk, this.#folder);
@@ -130,6 +135,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
         const bytes = position - from;
         if ((await file.size()) > bytes) await file.truncate(bytes);
         await file.sync();
+        onProgress();
       } finally {
         await file.close();
       }

@@ -30,9 +30,13 @@ export async function openVolume(
   {
     source = { rewritePart: () => 'none' },
     syncsAlways = false,
-  }: { readonly source?: CopySource; readonly syncsAlways?: boolean } = {},
+    scheduler = new ManualScheduler(),
+  }: {
+    readonly source?: CopySource;
+    readonly syncsAlways?: boolean;
+    readonly scheduler?: ManualScheduler;
+  } = {},
 ): Promise<Opened> {
-  const scheduler = new ManualScheduler();
   const warnings: string[] = [];
   const diskWorks: boolean[] = [];
   const failures: Error[] = [];
