@@ -22,7 +22,8 @@ import type { ClusterCommand, CommandContext } from './cli-command.ts';
 import { exitCodes } from './exit-codes.ts';
 import { jsonBytes, type Output, printable } from './output.ts';
 
-const urlForm = 'the URL must have the form redis://user:password@host:port';
+const urlForm =
+  'the URL must have the form redis://user:password@host:port, with a percent-encoded password';
 /** The name of the option, and the order to take over although data is missing. */
 const acceptMissing = 'accept-missing';
 

@@ -29,6 +29,12 @@ describe('the address of a source', () => {
     });
   });
 
+  it('is undefined if a part of the password would become the host, which errors show', () => {
+    for (const login of [':p@ss/w', ':p@ss#w', ':p@ss?w', 'ada:123/w']) {
+      expect(parseSourceAddress(`redis://${login}@shop`), login).to.equal(undefined);
+    }
+  });
+
   it('is undefined for other texts', () => {
     for (const text of ['shop:6379', 'http://shop', 'redis://', 'redis://a:%zz@shop', 'dump.rdb']) {
       expect(parseSourceAddress(text), text).to.equal(undefined);

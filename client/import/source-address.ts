@@ -14,6 +14,8 @@ export const isSourceAddress = (text: string): boolean => /^(redis|valkey)s?:\/\
 export function parseSourceAddress(text: string, tls: TlsOptions = {}): RedisAddress | undefined {
   const url = URL.parse(text);
   if (url === null || !isSourceAddress(text) || url.hostname === '') return undefined;
+  // A password with a plain `/`, `?` or `#` ends the host early. Errors would then show a part of it.
+  if (`${url.pathname}${url.search}${url.hash}`.includes('@')) return undefined;
   try {
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     return {
