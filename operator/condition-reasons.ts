@@ -34,7 +34,11 @@ export const reasons = {
         'Every shard has a serving leader, and no pod or copy waits for a change of the spec.',
       action: nothing,
     },
-    Creating: { status: false, meaning: 'The cluster is being created.', action: nothing },
+    Creating: {
+      status: false,
+      meaning: 'The operator is creating the cluster, or a new StatefulSet for its pods.',
+      action: nothing,
+    },
     ConfigurationInvalid: {
       status: false,
       meaning: 'The spec is invalid.',

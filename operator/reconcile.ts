@@ -203,14 +203,17 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     if (!isApiError(error) || failures < limits.failuresUnreported) throw error;
     findings.apiErrors.push(messageOf(error));
     if (!hasTriedRecovery) {
-      await recoverDespiteFault(context).catch((further: unknown) => {
-        if (!isApiError(further)) throw further;
-      });
+      await recoverDespiteFault(context).catch(ignoreApiError);
       recordLostShards(context);
     }
+    if (findings.statefulSet === undefined) await updateBudget(context, view).catch(ignoreApiError);
     await reportStatus(context);
     throw error;
   }
+}
+
+function ignoreApiError(error: unknown): void {
+  if (!isApiError(error)) throw error;
 }
 
 /** A mistake in the spec, or an object that can't be written, must not turn a restart of all pods into an outage. */

@@ -228,6 +228,31 @@ describe('administrators', function administrators() {
     await ready('pairs');
   });
 
+  it('can evict only one pod while those of a scale-in do not end', async () => {
+    await makeCluster(namespace, 'fewer', { ...small, nodes: 4 });
+    const setFinalizers = (finalizers: readonly string[]) =>
+      kubectl(
+        'patch',
+        'pod/fewer-3',
+        ...inNamespace,
+        '--type=merge',
+        '-p',
+        JSON.stringify({ metadata: { finalizers } }),
+      );
+    const read = (object: string, path: string) =>
+      kubectl('get', object, ...inNamespace, `-o=jsonpath={${path}}`);
+    await setFinalizers(['example.com/hold']);
+    try {
+      await patch('fewer', { nodes: 3 });
+      await waitUntil('the last pod has stopped', 120_000, async () =>
+        /Succeeded|Failed/.test(await read('pod/fewer-3', '.status.phase')),
+      );
+      expect(Number(await read('pdb/fewer', '.status.disruptionsAllowed'))).to.equal(1);
+    } finally {
+      await setFinalizers([]);
+    }
+  });
+
   it('can not drain the last copy in sync while two ready nodes are cut apart', async () => {
     await makeCluster(namespace, 'apart', { ...small, nodes: 2, replicationFactor: 2 });
     const pods = await nodePods(namespace, 'apart');

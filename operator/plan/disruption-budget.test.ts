@@ -2,6 +2,8 @@ import type { V1PodDisruptionBudgetSpec } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { limits } from '../limits.ts';
+import { ApiError, type View } from '../object-api.ts';
 import { World } from '../testing/world.ts';
 import { isReady } from './pod-health.ts';
 
@@ -70,6 +72,19 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     expect(countAllowed()).to.equal(1);
   });
 
+  it('follow the copies while another object fails', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.kubernetes.cutOffFollowers.add('demo-1');
+    world.kubernetes.act();
+    const failure = new ApiError('Unavailable', 'no answer');
+    const get: View['get'] = (resource, key) =>
+      resource === resourceTypes.Role ? Promise.reject(failure) : world.view.get(resource, key);
+    const options = { view: { ...world.view, get }, failures: limits.failuresUnreported };
+    expect(await world.reconcile(options).catch((error: unknown) => error)).to.equal(failure);
+    expect(countAllowed()).to.equal(0);
+  });
+
   for (const change of [{ paused: true }, { threads: 64 }]) {
     it(`follow the copies with ${JSON.stringify(change)}`, async () => {
       world.create({ replicationFactor: 3 });
@@ -92,6 +107,7 @@ describe('the evictions that Kubernetes computes from the budget', () => {
       world.kubernetes.cordonedHosts.add('host-1');
       await world.settle();
       expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
+      expect(world.condition('Evictable')?.message).to.contain('paused or invalid');
     });
   }
 });

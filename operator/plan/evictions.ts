@@ -99,14 +99,16 @@ function planEvictionsOfOnlyCopies(context: Context, nodes: readonly ObservedNod
   );
   const closed = { maxUnavailable: 0, blockers: [], shards: [] };
   // A spec that is not applied must not give up data.
-  const isHeld = context.cluster.spec.paused || context.resolved.problems.length > 0;
-  const canMove = isHeld || wantedPlacement(context).stuckEvacuation === undefined;
+  const canMove = isSpecHeld(context) || wantedPlacement(context).stuckEvacuation === undefined;
   if (canMove || moving.length === 0) return { ...closed, moving, exempt };
   // Data that fits nowhere else must not block `kubectl drain` forever.
   if (moving.length === 1) return { ...closed, exempt: [...exempt, ...moving], givesUpData: true };
   // Only an open budget lets several such pods go one at a time, in any order.
   return planEvictionsOfCopies(context, nodes);
 }
+
+const isSpecHeld = ({ cluster, resolved }: Context): boolean =>
+  cluster.spec.paused || resolved.problems.length > 0;
 
 /** A second copy doesn't count if Kubernetes can evict it, too: its pod is not ready, or is drained. */
 function findLastServingNodes(observed: Observed, draining: readonly string[]): Set<string> {
@@ -229,6 +231,7 @@ export function judgeEvictable(context: Context): NewCondition {
 }
 
 function awaitedPodsText(context: Context): string {
+  if (isSpecHeld(context)) return '. It waits while the spec is paused or invalid';
   const { awaited, waiting } = wantedPlacement(context);
   if (awaited !== undefined) {
     return `. It has no room until ${awaited.name} is recreated on a host that is not cordoned`;
