@@ -36,7 +36,9 @@ export function choosePreferredLeaders(board: Board, { nodes, shards }: PlannerI
     const { assignment = [], leader, inSync } = shards[shard.index] ?? {};
     const before = assignment[0];
     if (before === undefined) continue;
-    if (shard.holders.some((node) => node.name === before && !isDraining(node))) continue;
+    const isKept = shard.holders.some((node) => node.name === before && !isDraining(node));
+    const isLeaderDrained = shard.holders.some((node) => node.name === leader && isDraining(node));
+    if (isKept && (!isLeaderDrained || inSync?.has(before) === true)) continue;
     const whole = shard.holders.filter(
       (node) => !isDraining(node) && (node.name === leader || inSync?.has(node.name) === true),
     );

@@ -220,3 +220,16 @@ describe('a move that has begun', () => {
     expect(planShard(shard, 1, away).assignment).to.deep.equal([a]);
   });
 });
+
+describe('the shards of a drained leader', () => {
+  it('go to a copy in sync, although the balance prefers another node', () => {
+    const nodes = nodesOf(3, (ordinal) => (ordinal === 2 ? { state: 'Draining' } : {}));
+    const shards = [
+      [b, c, a],
+      [c, b, a],
+      [a, b, c],
+    ].map((assignment) => shardOf(assignment, { leader: c, inSync: new Set([a, c]) }));
+    const { assignments } = planPlacement({ nodes, shards, replicationFactor: 3, balance: true });
+    expect(assignments.map(([first]) => first)).to.deep.equal([a, a, a]);
+  });
+});

@@ -72,6 +72,27 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     expect(countAllowed()).to.equal(1);
   });
 
+  it('include a drained pod that is stalled, if the shards that it still has can spare it', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.kubernetes.cordonedHosts.add('host-1');
+    await world.settle();
+    world.kubernetes.nodesAct = false;
+    const dropMember = (shard: number, node: string) =>
+      world.edit(resourceTypes.Lease, `demo-shard-${shard}`, ({ metadata, ...lease }) => {
+        const members = metadata.annotations?.['rdb.dev/in-sync']?.split(',') ?? [];
+        const rest = members.filter((member) => !member.startsWith(node)).join();
+        const annotations = { ...metadata.annotations, 'rdb.dev/in-sync': rest };
+        return { ...lease, metadata: { ...metadata, annotations } };
+      });
+    dropMember(0, 'demo-1');
+    await world.passMinutes(6);
+    expect([countAllowed(), listExempt()]).to.deep.equal([0, ['demo-1']]);
+    dropMember(1, 'demo-2');
+    await world.settle();
+    expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
+  });
+
   it('follow the copies while another object fails', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

@@ -18,6 +18,7 @@ import { holdsOnlyCopy } from './plan-replacement.ts';
 import { isReady } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
+import { findStalledNodes } from './stalled-nodes.ts';
 import { awaitsReadyTarget, wantedPlacement } from './wanted-placement.ts';
 
 export interface Evictions {
@@ -58,13 +59,15 @@ function planEvictionsOfNodes(context: Context, nodes: readonly ObservedNode[]):
   }
   const evictions = planEvictionsOfCopies(context, nodes);
   const lacksHost = observed.nodes.some(({ pod }) => pod && pod.spec?.nodeName === undefined);
-  if (evictions.shards.length === 0 || !lacksHost) return evictions;
+  const isStuck = lacksHost || findStalledNodes(context).length > 0;
+  if (evictions.shards.length === 0 || !isStuck) return evictions;
   const exempt = new Set([...(evictions.exempt ?? []), ...findSpareDrainedNodes(context)]);
   return { ...evictions, exempt: [...exempt] };
 }
 
 /**
  * The first pod of a drained host may only be able to return to that host, so the others must not wait for it.
+ * They must not wait for a stalled node either, because the drain can be its repair.
  * Only copies on hosts without a cordon count. Then all of these pods can go at the same moment.
  */
 function findSpareDrainedNodes(context: Context): string[] {
