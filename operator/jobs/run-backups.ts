@@ -15,6 +15,7 @@ import {
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
+import { isHibernating } from '../plan/judge-hibernation.ts';
 import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { ledShards } from '../plan/serving-copies.ts';
@@ -63,7 +64,7 @@ export async function runBackups(context: Context, view: View): Promise<void> {
     context.findings.backups.push({
       name: backup.metadata.name,
       successMs: results.lastSuccess && Date.parse(results.lastSuccess.time),
-      deadlineMs: context.cluster.spec.hibernate ? undefined : backupDeadline(backup, results),
+      deadlineMs: isHibernating(context) ? undefined : backupDeadline(backup, results),
     });
   }
 }
@@ -267,8 +268,8 @@ function findObstacle(
   { spec }: RDbBackup,
   all: readonly ObservedBackup[],
 ): string | undefined {
-  const { cluster, observed } = context;
-  if (cluster.spec.hibernate === true) return 'The cluster hibernates';
+  const { observed } = context;
+  if (isHibernating(context)) return 'The cluster hibernates';
   if (lacksRestore(context)) return 'The cluster does not have all keys of spec.restoreFrom yet';
   if (ledShards(observed).size < observed.shardCount) return 'Some shards have no serving leader';
   // Each one deletes incomplete backups, and that of the other is incomplete.

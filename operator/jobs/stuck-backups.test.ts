@@ -145,3 +145,19 @@ describe('a backup whose pod can not start', () => {
     expect(reasonOf('second')).to.equal('Waiting');
   });
 });
+
+describe('a hibernation that is not applied', () => {
+  for (const change of [{ paused: true }, { threads: 64 }]) {
+    it(`stops neither backups nor their alert, with ${JSON.stringify(change)}`, async () => {
+      await using world = await World.start();
+      world.create({ persistence });
+      await world.settle();
+      world.createBackup({ schedule: '0 * * * *' });
+      world.editSpec({ ...change, hibernate: true });
+      world.offsetMs += 3_600_000;
+      const { backups } = await world.settle();
+      expect(world.list(Job)).to.have.length(1);
+      expect(backups[0]?.deadlineMs).to.be.a('number');
+    });
+  }
+});
