@@ -193,7 +193,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await recreateLeases(context);
     await replaceNextPod(context);
     await moveEmptyPod(context);
-    await spreadPods(context);
+    await spreadPods(context, view);
     await autoscale(context, view);
     await splitShards(context);
     await restoreOnce(context, view);

@@ -2,11 +2,8 @@
  * Chooses the number of nodes of a cluster with `spec.autoscaling`. The status keeps the decision, and
  * the next reconcile carries it out. So a restart of the operator neither loses nor repeats it.
  */
-import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { labelNames } from '@r-db/proto/leases.ts';
 import { timeText } from '../condition-format.ts';
-import { isRunning } from '../jobs/job-state.ts';
-import { keyOf } from '../kubernetes-objects.ts';
+import { isBeingFilled } from '../jobs/filling-jobs.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { toPlanNodes } from '../plan/current-assignments.ts';
@@ -44,6 +41,7 @@ export async function autoscale(context: Context, view: View): Promise<void> {
   if (decision === undefined) {
     return;
   }
+  // The load is low because data is still missing.
   if (decision.reason === 'LowLoad' && (await isBeingFilled(context, view))) {
     return;
   }
@@ -55,18 +53,6 @@ export async function autoscale(context: Context, view: View): Promise<void> {
       autoscaling: { ignoredNodes, lastChangeTime: timeText(nowMs), lastChange },
     };
   }
-}
-
-/**
- * True while a restore or an import runs. Then the load is low because data is still missing. The Job would
- * also fail with its connection to a removed node.
- */
-async function isBeingFilled({ cluster }: Context, view: View): Promise<boolean> {
-  const jobs = await view.listOfCluster(resourceTypes.Job, keyOf(cluster));
-  return jobs.some((job) => {
-    const component = job.metadata.labels?.[labelNames.component];
-    return (component === 'restore' || component === 'import') && isRunning(job);
-  });
 }
 
 /** Fills in the target that depends on other fields. */

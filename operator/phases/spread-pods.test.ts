@@ -45,6 +45,19 @@ describe('pods that share a host', () => {
     expect(world.reasonOf('Balanced')).to.equal('Balanced');
   });
 
+  it('wait for the end of an import, which would fail with the pod', async () => {
+    await drainLastHost();
+    world.kubernetes.cordonedHosts.add('host-2');
+    world.createImport({ server: { name: 'old', key: 'url' } });
+    await world.settle();
+    world.kubernetes.cordonedHosts.clear();
+    await world.settle();
+    expect(deleted).to.deep.equal([]);
+    world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '' });
+    await world.settle();
+    expect(deleted).to.deep.equal(['demo-2']);
+  });
+
   it('wait for the end of a scale-in, because the scheduler counts the leaving pods', async () => {
     world.editSpec({ nodes: 4 });
     await world.settle();

@@ -5,7 +5,9 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
+import { isBeingFilled } from '../jobs/filling-jobs.ts';
 import { limits } from '../limits.ts';
+import type { View } from '../object-api.ts';
 import { stayingNodes } from '../observe-cluster.ts';
 import { findCrowdedPod } from '../plan/crowded-hosts.ts';
 import { isReady } from '../plan/pod-health.ts';
@@ -19,7 +21,7 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
 import { canRecreatePod, recreatePod } from './recreate-pod.ts';
 
-export async function spreadPods(context: Context): Promise<void> {
+export async function spreadPods(context: Context, view: View): Promise<void> {
   const { findings, nowMs } = context;
   const crowded = findCrowdedPod(context);
   findings.crowdedPod = crowded;
@@ -28,6 +30,7 @@ export async function spreadPods(context: Context): Promise<void> {
   if (crowded.isBound || statefulSet === undefined || !isAtRest(context)) return;
   const leftMs = readSpreadAttempts(statefulSet).lastMs + limits.podSpreadMs - nowMs;
   if (leftMs > 0) return requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
+  if (await isBeingFilled(context, view)) return;
   if (!(await confirmSurvival(context, crowded.node.name))) return;
   const { pod, name } = crowded.node;
   const hosts = new Map(crowded.bound).set(name, pod?.spec?.nodeName ?? '');
