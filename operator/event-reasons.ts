@@ -38,6 +38,8 @@ export const events = {
   VolumesChanging:
     'The claims of the StatefulSet change. The operator replaces the StatefulSet, and keeps its pods.',
   VolumeDeleted: 'The operator deletes the volume of a node that has left the cluster.',
+  VolumeKept:
+    'The API server refuses to delete the volume of a node that has left. Delete the claim yourself.',
   ForeignVolume: 'A volume has the data of an earlier cluster with the same name.',
   VolumesAdopted: 'A new cluster continues with the volumes of a deleted one.',
   SizeChanging: 'The number of nodes is changing, and data begins to move.',

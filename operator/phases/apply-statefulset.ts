@@ -54,7 +54,7 @@ export async function applyStatefulSet(
     !hasSameClaims(known, wanted);
   if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
   if (!makesClaims(wanted) && areVolumesNeeded(context)) return startPods(context, known, wanted);
-  if (await isInvalid(context, wanted)) return undefined;
+  if (await isRefused(context, wanted)) return undefined;
   const { name, uid = '' } = known.metadata;
   await tools.events.record(cluster, {
     reason: 'VolumesChanging',
@@ -71,13 +71,14 @@ export async function applyStatefulSet(
  * Checks the new StatefulSet while the old one still exists, because no pod would start without one.
  * The API server validates an object before it finds that its name is taken.
  */
-async function isInvalid(context: Context, wanted: KubernetesObject): Promise<boolean> {
+async function isRefused(context: Context, wanted: KubernetesObject): Promise<boolean> {
   try {
     await context.tools.api.create(resourceTypes.StatefulSet, wanted);
   } catch (error) {
-    // A quota can forbid a second StatefulSet, and allow the replacement.
-    if (isApiError(error, 'AlreadyExists', 'Forbidden')) return false;
-    if (!isApiError(error, 'Invalid')) throw error;
+    if (isApiError(error, 'AlreadyExists')) return false;
+    if (!isApiError(error, 'Forbidden', 'Invalid')) throw error;
+    // A quota can forbid a second StatefulSet, and allow the replacement. It is checked after all policies.
+    if (error.message.includes('exceeded quota')) return false;
     recordRefusal(context, `StatefulSet ${wanted.metadata.name}`, error);
     return true;
   }

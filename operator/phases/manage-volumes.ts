@@ -4,6 +4,7 @@
  */
 import type { V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { tryWrite } from '../apply-object.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
@@ -35,14 +36,15 @@ export async function manageVolumes(context: Context): Promise<void> {
  * Applies `whenDeleted: Retain`. Nothing may delay this, not even a pause or a mistake in the spec, because the
  * deletion of the cluster is a usual next step.
  */
-export async function retainVolumes({ observed, cluster, tools }: Context): Promise<void> {
+export async function retainVolumes(context: Context): Promise<void> {
+  const { observed, cluster } = context;
   if (cluster.spec.persistence?.whenDeleted !== 'Retain') return;
   for (const claim of keptClaims(observed.claims)) {
     const owners = claim.metadata.ownerReferences ?? [];
     const ownerReferences = owners.filter(({ uid }) => uid !== cluster.metadata.uid);
     if (ownerReferences.length === owners.length) continue;
     const retained = { ...claim, metadata: { ...claim.metadata, ownerReferences } };
-    await tools.api.replace(resourceTypes.PersistentVolumeClaim, retained);
+    await writeOwners(context, retained);
   }
 }
 
@@ -94,25 +96,45 @@ async function deleteClaim(context: Context, claim: KubernetesObject): Promise<v
     occasion: uid,
   });
   const { api } = tools;
-  await api.delete(resourceTypes.PersistentVolumeClaim, keyOf(claim), { uid, resourceVersion });
+  try {
+    await api.delete(resourceTypes.PersistentVolumeClaim, keyOf(claim), { uid, resourceVersion });
+  } catch (error) {
+    // Policies often protect claims. An unused one must not stop any other work.
+    if (!isApiError(error, 'Forbidden', 'Invalid')) throw error;
+    const message = `The unused PersistentVolumeClaim ${name} stays: ${error.message}`;
+    await tools.events.record(cluster, {
+      reason: 'VolumeKept',
+      type: 'Warning',
+      message,
+      occasion: uid,
+    });
+  }
+}
+
+async function writeOwners(context: Context, claim: KubernetesObject): Promise<void> {
+  await tryWrite(context, claim, () =>
+    context.tools.api.replace(resourceTypes.PersistentVolumeClaim, claim),
+  );
 }
 
 async function updateClaim(
-  { cluster, tools, findings }: Context,
+  context: Context,
   claim: KubernetesObject,
   persistence: Persistence,
 ): Promise<void> {
+  const { cluster, tools, findings } = context;
   const owned = withOwner(cluster, claim, persistence);
   const changed = withSize(owned, persistence);
   if (changed === claim) return;
+  if (changed === owned) return await writeOwners(context, owned);
   const { api } = tools;
   try {
     await api.replace(resourceTypes.PersistentVolumeClaim, changed);
   } catch (error) {
-    if (changed === owned || !isApiError(error, 'Forbidden', 'Invalid')) throw error;
+    if (!isApiError(error, 'Forbidden', 'Invalid')) throw error;
     const { name } = claim.metadata;
     findings.volumeProblems.push(`${name} can't grow to ${persistence.size}: ${error.message}`);
-    if (owned !== claim) await api.replace(resourceTypes.PersistentVolumeClaim, owned);
+    if (owned !== claim) await writeOwners(context, owned);
   }
 }
 

@@ -75,7 +75,7 @@ describe('shards with stored copies', () => {
         await world.reconcile({ failures }).catch(() => undefined);
       }
       expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
-      expect(world.reasonOf('Degraded')).to.equal('ApiErrors');
+      expect(world.reasonOf('Degraded')).to.equal(code === 403 ? 'Forbidden' : 'ApiErrors');
       expect(world.reasonOf('Ready')).to.equal('Blocked');
       expect(world.reasonOf('Progressing')).to.equal('Blocked');
     });

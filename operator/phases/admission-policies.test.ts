@@ -1,0 +1,87 @@
+import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import { ApiError } from '../object-api.ts';
+import { World } from '../testing/world.ts';
+
+const { PersistentVolumeClaim, Pod, StatefulSet } = resourceTypes;
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+const larger = { ...persistence, volumeClaim: { size: '50Gi' } };
+const denial = new ApiError('Forbidden', 'admission webhook "policy" denied the request');
+
+describe('a cluster with volumes under an admission policy', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+    world.create({ nodes: 4, replicationFactor: 2, persistence });
+    await world.settle();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  /** Rejects these requests as long as `findError` returns an error. */
+  function refuse(
+    verb: 'create' | 'replace' | 'delete',
+    refused: Resource,
+    findError = (): ApiError | undefined => denial,
+  ): void {
+    const { api } = world.tools;
+    const send = async (resource: Resource, ...rest: unknown[]) => {
+      const error = resource === refused ? findError() : undefined;
+      if (error !== undefined) throw error;
+      return await Reflect.apply(api[verb], api, [resource, ...rest]);
+    };
+    world.tools = { ...world.tools, api: { ...api, [verb]: send } };
+  }
+  const uidOfSet = () => world.find(StatefulSet, 'demo')?.metadata.uid;
+
+  async function expectRepair(): Promise<void> {
+    world.kubernetes.breakPod('demo-1');
+    await world.passMinutes(11);
+    for (const nodes of world.listInSync()) expect(nodes).to.have.length(2);
+  }
+
+  it('keeps its StatefulSet if the next one is refused', async () => {
+    const uid = uidOfSet();
+    refuse('create', StatefulSet);
+    world.editSpec({ persistence: larger });
+    await world.settle();
+    expect(uidOfSet()).to.equal(uid);
+    expect(world.condition('Degraded')?.message).to.contain(denial.message);
+  });
+
+  it('gets the next StatefulSet if a quota allows only one', async () => {
+    const uid = uidOfSet();
+    const quota = new ApiError(
+      'Forbidden',
+      'exceeded quota: team, requested: count/statefulsets.apps=1',
+    );
+    refuse('create', StatefulSet, () => (uidOfSet() === undefined ? undefined : quota));
+    world.editSpec({ persistence: larger });
+    await world.settle();
+    expect(uidOfSet()).to.be.a('string').and.not.to.equal(uid);
+  });
+
+  it('continues if the claim of a removed node must stay', async () => {
+    refuse('delete', PersistentVolumeClaim);
+    world.editSpec({ nodes: 3 });
+    await world.passMinutes(1);
+    expect(world.list(Pod)).to.have.length(3);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+    expect(world.eventReasons()).to.include('VolumeKept');
+    await expectRepair();
+  });
+
+  for (const [before, after] of [
+    ['Retain', 'Delete'],
+    ['Delete', 'Retain'],
+  ] as const) {
+    it(`repairs shards although its claims can't change to ${after}`, async () => {
+      world.editSpec({ persistence: { ...persistence, whenDeleted: before } });
+      await world.settle();
+      refuse('replace', PersistentVolumeClaim);
+      world.editSpec({ persistence: { ...persistence, whenDeleted: after } });
+      await expectRepair();
+      expect(world.condition('Degraded')?.message).to.contain('PersistentVolumeClaim data-demo-0');
+    });
+  }
+});
