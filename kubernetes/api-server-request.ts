@@ -123,6 +123,8 @@ class Exchange {
     });
     client.on('response', resolve);
     client.on('error', reject);
+    // After the status 101, Node.js emits neither a response nor an error.
+    client.on('close', () => reject(new Error('closed without an answer')));
     client.end(text);
     return promise;
   }

@@ -59,6 +59,16 @@ describe('the answer of a node to the operator', () => {
     expect(moved).to.equal(undefined);
   });
 
+  for (const head of [
+    '101 x\r\nconnection: upgrade\r\nupgrade: x',
+    '100 x',
+    '200 x\r\ncontent-length: 9',
+  ]) {
+    it(`is missing if the connection ends after the status ${head.slice(0, 3)}`, async () => {
+      expect(await ask(({ socket }) => socket.end(`HTTP/1.1 ${head}\r\n\r\n`))).to.equal(undefined);
+    });
+  }
+
   it('is refused if its format is invalid', () => {
     expect(parseFigures(body.toString())).to.deep.equal(figures);
     for (const text of [

@@ -107,7 +107,8 @@ async function sendRequest(
     ...{ path, signal, headers: { [proofHeader]: proof, host: 'node', connection: 'close' } },
     createConnection: () => socket,
   }).end();
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  // After the status 101, Node.js closes the request without a response or an error, and ignores its signal.
+  const [response] = (await once(sent, 'response', { signal })) as [IncomingMessage];
   return response;
 }
 
