@@ -264,7 +264,7 @@ export const reasons = {
     Blocked: {
       status: false,
       meaning:
-        'A fault prevents the change. The fault of a pod counts after Degraded has reported it for a minute. During a rollout, the reason stays ReplacingNodes.',
+        'A fault prevents the change. The fault of a pod counts after Degraded has reported it for a minute, except during a rollout.',
       action: 'See the conditions Degraded and ConfigurationValid.',
     },
     Paused: { status: false, meaning: 'spec.paused is true.', action: 'Set spec.paused to false.' },

@@ -62,6 +62,19 @@ describe('shards with stored copies', () => {
     });
   }
 
+  it('are not reported as lost if a failover follows before the next reconcile', async () => {
+    await start(3);
+    for (const node of nodes) world.kubernetes.restartContainer(node);
+    await world.reconcile();
+    world.kubernetes.act();
+    expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
+    world.edit(resourceTypes.Lease, 'demo-shard-0', (lease) =>
+      JSON.parse(JSON.stringify(lease).replace('RecoveredFromVolume', 'LeaderLost')),
+    );
+    await world.passMinutes(1);
+    expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
+  });
+
   for (const code of [403, 500]) {
     it(`continue although the API server refuses changes of claims with ${code}`, async () => {
       await start(3);

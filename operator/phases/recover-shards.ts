@@ -181,8 +181,9 @@ async function recoverShard(
     requestRecheck(findings, limits.failoverSettledMs);
     return 'undecided';
   }
+  const chosen = recoverFrom(content, copy);
   const isWritten = await writeShard(context, lease, {
-    ...recoverFrom(content, copy),
+    ...chosen,
     lastFailover: {
       node: content.leader?.node ?? copy.member.node,
       cause: recoveryCause,
@@ -191,7 +192,10 @@ async function recoverShard(
       promotionMilliseconds: 0,
     },
   });
-  return isWritten ? 'written' : 'undecided';
+  if (!isWritten) return 'undecided';
+  const generation = chosen.generation + 1;
+  tools.history.recordRecovery(context.cluster.metadata.uid, { shard, generation });
+  return 'written';
 }
 
 /** One Event names the source of all shards. */

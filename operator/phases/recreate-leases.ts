@@ -258,7 +258,7 @@ function planAgain(answers: readonly Holder[]): RecreatedLease {
 
 function describeLease({ inSync, leader, isLost }: RecreatedLease): string {
   if (inSync.length === 0) return 'without data, because no node had all of it';
-  const nodes = inSync.map(({ node }) => node).join(', ');
+  const nodes = [...new Set(inSync.map(({ node }) => node))].join(', ');
   if (isLost) return `to continue with a stored copy of ${nodes}`;
   const led = leader === undefined ? '' : `, led by ${leader.node}`;
   return `with the data of ${nodes}${led}`;

@@ -136,6 +136,7 @@ async function restartShard(context: Context, { shard }: Loss): Promise<void> {
   }
   const { lease, content, loss, observed } = confirmed;
   const next = nextGeneration(content, loss, observed, tools.nowMs());
+  tools.history.recordRecovery(context.cluster.metadata.uid, { shard, generation: undefined });
   if (await writeShard(context, lease, next)) findings.lostShards.delete(shard);
 }
 

@@ -73,8 +73,13 @@ export function findUnreportedLosses(
     const fact = `${observed.cluster.metadata.uid}/${shard} generation ${generation}`;
     youngestMs = Math.max(youngestMs, history.firstNoticedMs(fact, nowMs));
     shards.set(shard, generation);
+    // An ordinary failover can have replaced the cause before the operator saw the new generation.
+    const wasRecovered =
+      lastFailover !== undefined &&
+      !isLoss(lastFailover.cause) &&
+      history.recoveredGeneration(observed.cluster.metadata.uid, shard) === generation;
     // The shard has all of its data, or what its volumes had.
-    if (lastFailover?.cause === recoveryCause) {
+    if (lastFailover?.cause === recoveryCause || wasRecovered) {
       recovered.set(shard, generation);
       continue;
     }
