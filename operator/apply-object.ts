@@ -86,7 +86,7 @@ export async function deleteOwnObject(
   const { uid, resourceVersion, deletionTimestamp } = object.metadata;
   if (!isOwn(context.cluster, object) || deletionTimestamp !== undefined) return;
   if (uid === undefined || resourceVersion === undefined) return;
-  await tryWrite(context, object, () =>
+  await tryWrite(context, { ...object, kind: resource.kind }, () =>
     context.tools.api.delete(resource, keyOf(object), { uid, resourceVersion, ...options }),
   );
 }

@@ -49,6 +49,14 @@ describe('a cluster with volumes under an admission policy', () => {
     expect(world.condition('Degraded')?.message).to.contain(denial.message);
   });
 
+  it('keeps its StatefulSet while the refusal of another object would prevent the next one', async () => {
+    const uid = uidOfSet();
+    refuse('replace', PersistentVolumeClaim);
+    world.editSpec({ persistence: { ...larger, whenDeleted: 'Delete' } });
+    await world.settle();
+    expect(uidOfSet()).to.equal(uid);
+  });
+
   it('gets the next StatefulSet if a quota allows only one', async () => {
     const uid = uidOfSet();
     const quota = new ApiError(

@@ -11,7 +11,7 @@ import { findLosses } from '../plan/lost-shards.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { findBlockingNode } from '../plan/plan-replacement.ts';
 import { remainingNodes } from '../plan/remaining-nodes.ts';
-import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 import { buildStatefulSet } from '../specs/statefulset.ts';
 import { hasSameClaims, makesClaims } from '../specs/volumes.ts';
@@ -54,7 +54,8 @@ export async function applyStatefulSet(
     !hasSameClaims(known, wanted);
   if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
   if (!makesClaims(wanted) && areVolumesNeeded(context)) return startPods(context, known, wanted);
-  if (await isRefused(context, wanted)) return undefined;
+  // A blocked reconcile creates no StatefulSet, so the old one must stay.
+  if (isBlocked(findings) || (await isRefused(context, wanted))) return undefined;
   const { name, uid = '' } = known.metadata;
   await tools.events.record(cluster, {
     reason: 'VolumesChanging',

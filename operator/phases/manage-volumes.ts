@@ -112,7 +112,7 @@ async function deleteClaim(context: Context, claim: KubernetesObject): Promise<v
 }
 
 async function writeOwners(context: Context, claim: KubernetesObject): Promise<void> {
-  await tryWrite(context, claim, () =>
+  await tryWrite(context, { ...claim, kind: 'PersistentVolumeClaim' }, () =>
     context.tools.api.replace(resourceTypes.PersistentVolumeClaim, claim),
   );
 }
