@@ -62,6 +62,12 @@ export const limits = {
   compactIdleTimes: 3,
   /** It waits less while the log grows, and not at all when the log is longer by this share. */
   compactExcessMax: 0.2,
+  /** It tries to store so many bytes for each byte of other frames. Otherwise a large copy could end only after the disk is full. */
+  compactSpeedMin: 2,
+  /** To catch up, it stores parts for so long without a break. */
+  compactSliceMs: 3,
+  /** It catches up only while fewer bytes wait for the disk. That slows followers down, and leaves room for leaders. */
+  compactWaitingBytesMax: 6 * 2 ** 20,
 } as const;
 
 /** The memory of a volume: waiting frames, one more entry, and the buffers of a write and of reads. */

@@ -22,7 +22,7 @@ async function compactMs(times: number): Promise<number> {
   };
   const compaction = new LogCompaction({
     ...{ index, scheduler, source: { rewritePart }, bytesMin: 1_000 },
-    whenWritten: (task) => task(),
+    log: { end: 0, waitingBytes: 0, whenWritten: (task) => task() },
   });
   let isDone = false;
   void compaction.compact(times * 1_000).then(() => {

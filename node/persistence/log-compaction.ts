@@ -7,12 +7,13 @@ import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { CopySource } from '../replication/replica-volume.ts';
 import type { CopyIndex } from './copy-index.ts';
 import { limits } from './limits.ts';
+import type { LogWriter } from './log-writer.ts';
 
 export interface LogCompactionOptions {
   readonly index: CopyIndex;
   readonly source: CopySource;
   readonly scheduler: Scheduler;
-  readonly whenWritten: (task: () => void) => void;
+  readonly log: Pick<LogWriter, 'end' | 'waitingBytes' | 'whenWritten'>;
   /** The log is not compacted below this length. */
   readonly bytesMin: number;
 }
@@ -25,36 +26,55 @@ export class LogCompaction {
     this.#options = options;
   }
 
-  /** Call this after each sync. Stores at most one copy again at a time. */
+  /** Call this after each sync. Stores one copy again at a time, until the rest of the log is short. */
   async compact(logBytes: number): Promise<void> {
-    const { index, bytesMin } = this.#options;
+    const { index, bytesMin, log } = this.#options;
     if (this.#isRunning) return;
-    const excess = logBytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
-    if (excess <= 0) return;
-    const shard = index.oldest;
-    if (shard === undefined) return;
     this.#isRunning = true;
     try {
-      // Otherwise fast writes could fill the disk, and then nothing could be stored again.
-      const hurry = Math.min(excess / limits.compactExcessMax, 1);
-      await this.#rewrite(shard, limits.compactIdleTimes * (1 - hurry));
+      for (let bytes = logBytes; index.oldest !== undefined; ) {
+        const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
+        if (excess <= 0) return;
+        // Otherwise fast writes could fill the disk, and then nothing could be stored again.
+        const hurry = Math.min(excess / limits.compactExcessMax, 1);
+        if (!(await this.#rewrite(index.oldest, limits.compactIdleTimes * (1 - hurry)))) return;
+        await this.#pause(limits.busyMs);
+        bytes = log.end - (index.complete(index.oldest)?.from ?? log.end);
+      }
     } finally {
       this.#isRunning = false;
     }
   }
 
-  /** `idleTimes`: waits after each part, as a multiple of the time that it took. */
-  async #rewrite(shard: number, idleTimes: number): Promise<void> {
-    const { source, scheduler, whenWritten } = this.#options;
-    const pause = (waitMs: number): Promise<void> =>
-      new Promise((resolve) => scheduler.after(waitMs, resolve));
+  /**
+   * Returns false if the shard has no copy to store. `idleTimes`: waits after each part, as a multiple of the time
+   * that it took. It doesn't wait while other frames arrive faster than `compactSpeedMin` allows.
+   */
+  async #rewrite(shard: number, idleTimes: number): Promise<boolean> {
+    const { source, scheduler, log } = this.#options;
+    let behindBytes = 0;
+    let startMs = scheduler.nowMs();
     for (;;) {
-      const startMs = scheduler.nowMs();
+      const before = log.end;
       const step = source.rewritePart(shard);
-      if (step === 'none' || step === 'complete') return;
+      if (step === 'none' || step === 'complete') return step === 'complete';
+      const after = log.end;
+      behindBytes = Math.max(0, behindBytes - (after - before));
       const tookMs = scheduler.nowMs() - startMs;
-      await pause(Math.max(tookMs * idleTimes, limits.busyMs));
-      await new Promise<void>((resolve) => whenWritten(resolve));
+      const hasRoom = log.waitingBytes < limits.compactWaitingBytesMax;
+      const mustHurry = behindBytes > 0 && step === 'part' && hasRoom;
+      if (mustHurry && tookMs < limits.compactSliceMs) continue;
+      if (mustHurry) await new Promise<void>((resolve) => scheduler.after(0, resolve));
+      else await this.#pause(Math.max(behindBytes > 0 ? 0 : tookMs * idleTimes, limits.busyMs));
+      behindBytes += (log.end - after) * limits.compactSpeedMin;
+      startMs = scheduler.nowMs();
     }
+  }
+
+  /** Also waits for the disk, so that parts don't pile up in memory. */
+  async #pause(waitMs: number): Promise<void> {
+    const { scheduler, log } = this.#options;
+    await new Promise<void>((resolve) => scheduler.after(waitMs, resolve));
+    await new Promise<void>((resolve) => log.whenWritten(resolve));
   }
 }

@@ -110,7 +110,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     });
     this.#compaction = new LogCompaction({
       ...{ index: this.#index, source, scheduler, bytesMin: compactBytesMin },
-      whenWritten: (task) => this.whenWritten(task),
+      log: this.#writer,
     });
     return new Map([...this.#index.copies()].map(([shard, { names }]) => [shard, names]));
   }
