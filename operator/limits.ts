@@ -383,10 +383,10 @@ export const limits = {
   /** The promise for each step of `scriptLimitFactor`. It has five heartbeats, and a script should delay at most one. */
   scriptFactorPromiseMs: 250,
   /**
-   * Size of a volume in multiples of the memory limit. The log has at most twice the data before it is
-   * compacted (node/persistence/limits.ts). The CRD checks the same value.
+   * Default size of a volume in multiples of the memory limit. The log can have nearly four times the data
+   * of one large shard (node/persistence/limits.ts). The CRD also allows twice the limit.
    */
-  volumePerMemory: 2,
+  volumePerMemory: 3,
   /** Data that one node can hold in this release: one arena of 16 GiB. */
   arenaBytesMax: 16 * 1024 ** 3,
   threadsMax: 64,

@@ -104,10 +104,10 @@ function persistenceOf(
 ): Persistence | undefined {
   if (persistence === undefined || persistence.mode === 'Disabled') return undefined;
   const { storageClassName, size } = persistence.volumeClaim;
-  const least = `${Math.ceil((memoryLimitBytes * limits.volumePerMemory) / mebibyte)}Mi`;
+  const defaultSize = `${Math.ceil((memoryLimitBytes * limits.volumePerMemory) / mebibyte)}Mi`;
   const { sync, whenDeleted } = persistence;
   return {
-    ...{ storageClassName, size: String(size ?? least), whenDeleted },
+    ...{ storageClassName, size: String(size ?? defaultSize), whenDeleted },
     syncsAlways: sync === 'Always',
   };
 }

@@ -26,12 +26,12 @@ describe('the volumes of a cluster', () => {
       return spec?.resources?.requests?.['storage'];
     });
 
-  it('are claimed for each pod, with twice the memory limit', async () => {
+  it('are claimed for each pod, with three times the memory limit', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();
     expect(world.reasonOf('Ready')).to.equal('Ready');
     expect(claimNames()).to.deep.equal(['data-demo-0', 'data-demo-1', 'data-demo-2']);
-    expect(sizes()).to.deep.equal(['2Gi', '2Gi', '2Gi']);
+    expect(sizes()).to.deep.equal(['3Gi', '3Gi', '3Gi']);
     expect(world.get(resourceTypes.Pod, 'demo-0').spec).to.satisfy(usesVolume);
   });
 
@@ -54,7 +54,7 @@ describe('the volumes of a cluster', () => {
     world.edit(claims, 'data-demo-1', (claim) => ({ ...claim, status }), 'status');
     world.editSpec({ persistence: { ...persistence, volumeClaim: { size: '8Gi' } } });
     await world.settle();
-    expect(sizes()).to.deep.equal(['8Gi', '2Gi', '8Gi']);
+    expect(sizes()).to.deep.equal(['8Gi', '3Gi', '8Gi']);
   });
 
   it('are reported while the storage system ignores their new size', async () => {
@@ -88,7 +88,7 @@ describe('the volumes of a cluster', () => {
     const volumeClaim = { size: '8Gi' };
     world.editSpec({ persistence: { ...persistence, volumeClaim, whenDeleted: 'Delete' } });
     await world.settle();
-    expect(sizes()).to.deep.equal(['2Gi', '2Gi', '2Gi']);
+    expect(sizes()).to.deep.equal(['3Gi', '3Gi', '3Gi']);
     expect(world.condition('ConfigurationValid')?.reason).to.equal('VolumeTooSmall');
     expect(world.condition('ConfigurationValid')?.message).to.match(
       /data-demo-0 can't grow to 8Gi: .*only dynamically provisioned/,

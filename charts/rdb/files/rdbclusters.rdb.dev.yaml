@@ -380,7 +380,8 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         size:
                           description: >-
-                            Size of each volume. Default and minimum: twice resources.limits.memory. You can raise it if the
+                            Size of each volume. Default: three times resources.limits.memory. Minimum: twice.
+                            You can raise it if the
                             StorageClass allows that. It never shrinks. Volumes contain uncompressed values, so with compression,
                             multiply the default by the ratio of compression.
                           anyOf: [{type: integer}, {type: string}]
