@@ -64,6 +64,8 @@ export const limits = {
   compactExcessMax: 0.2,
   /** It tries to store so many bytes for each byte of other frames. Otherwise a large copy could end only after the disk is full. */
   compactSpeedMin: 2,
+  /** It catches up by at most so much. Otherwise one large snapshot would take its pauses away for long. */
+  compactBehindBytesMax: 64 * 2 ** 20,
   /** To catch up, it stores parts for so long without a break. */
   compactSliceMs: 3,
   /** It catches up only while fewer bytes wait for the disk. That slows followers down, and leaves room for leaders. */

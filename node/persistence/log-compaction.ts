@@ -26,11 +26,12 @@ export class LogCompaction {
     this.#options = options;
   }
 
-  /** Call this after each sync. Stores one copy again at a time, until the rest of the log is short. */
+  /** Call this after each sync. Stores each copy again at most once, until the rest of the log is short. */
   async compact(logBytes: number): Promise<void> {
     const { index, bytesMin, log } = this.#options;
     if (this.#isRunning) return;
     this.#isRunning = true;
+    const roundFrom = log.end;
     try {
       for (let bytes = logBytes; index.oldest !== undefined; ) {
         const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
@@ -39,7 +40,9 @@ export class LogCompaction {
         const hurry = Math.min(excess / limits.compactExcessMax, 1);
         if (!(await this.#rewrite(index.oldest, limits.compactIdleTimes * (1 - hurry)))) return;
         await this.#pause(limits.busyMs);
-        bytes = log.end - (index.complete(index.oldest)?.from ?? log.end);
+        const from = index.complete(index.oldest)?.from ?? log.end;
+        if (from >= roundFrom) return;
+        bytes = log.end - from;
       }
     } finally {
       this.#isRunning = false;
@@ -67,6 +70,7 @@ export class LogCompaction {
       if (mustHurry) await new Promise<void>((resolve) => scheduler.after(0, resolve));
       else await this.#pause(Math.max(behindBytes > 0 ? 0 : tookMs * idleTimes, limits.busyMs));
       behindBytes += (log.end - after) * limits.compactSpeedMin;
+      behindBytes = Math.min(behindBytes, limits.compactBehindBytesMax);
       startMs = scheduler.nowMs();
     }
   }
