@@ -172,11 +172,11 @@ async function runPhases(context: Context, view: View, failures: number): Promis
       hasTriedRecovery = true;
       await recoverDespiteFault(context);
       recordLostShards(context);
-      return await updateBudget(context, view);
+      return await updateDisruptionBudget(context, view);
     }
     if (cluster.spec.paused) {
       await planWithoutChanges(context);
-      return await updateBudget(context, view);
+      return await updateDisruptionBudget(context, view);
     }
     if (await hibernate(context, view)) return;
     await provisionObjects(context, view);
@@ -206,7 +206,9 @@ async function runPhases(context: Context, view: View, failures: number): Promis
       await recoverDespiteFault(context).catch(ignoreApiError);
       recordLostShards(context);
     }
-    if (findings.statefulSet === undefined) await updateBudget(context, view).catch(ignoreApiError);
+    if (findings.statefulSet === undefined) {
+      await updateDisruptionBudget(context, view).catch(ignoreApiError);
+    }
     await reportStatus(context);
     throw error;
   }
@@ -232,7 +234,7 @@ async function recoverDespiteFault(context: Context): Promise<void> {
 }
 
 /** Copies fall out of sync even while the spec is not applied. An old budget would then allow the eviction of the last one. */
-async function updateBudget(context: Context, view: View): Promise<void> {
+async function updateDisruptionBudget(context: Context, view: View): Promise<void> {
   const name = objectNames(context.cluster.metadata.name).disruptionBudget;
   const known = await view.get(resourceTypes.PodDisruptionBudget, {
     ...keyOf(context.cluster),

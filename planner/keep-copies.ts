@@ -28,10 +28,10 @@ export function keepCopies(
     existing.toSorted((left, right) => rank(left) - rank(right)).slice(0, replicationFactor),
   );
   const holders = existing.filter((node) => kept.has(node));
-  // The balance could choose a successor of a drained leader that never gets in sync.
-  const isHandedOver = nodes[nodeOf.get(leader ?? '')?.index ?? -1]?.state === 'Draining';
+  // A drained leader must hand over now. The balance could choose a successor that never gets in sync.
+  const isLeaderDrained = nodes[nodeOf.get(leader ?? '')?.index ?? -1]?.state === 'Draining';
   const isMoving =
-    (assignment.length > replicationFactor || isHandedOver) && !holders.every(isWhole);
+    (assignment.length > replicationFactor || isLeaderDrained) && !holders.every(isWhole);
   return {
     holders,
     spare: existing.filter((node) => !kept.has(node) && node.isServing && isWhole(node)),

@@ -89,7 +89,7 @@ export class DiskHealth {
   }
 }
 
-/** Runs long work on a disk. Reports a problem while the work doesn't call `onProgress`, and its end after a success. */
+/** Runs long work on a disk. Reports a problem if `onProgress` isn't called for seconds. The problem ends when the work succeeds. */
 export async function watchProgress<T>(
   options: Omit<DiskHealthOptions, 'waitsSinceMs'>,
   work: (onProgress: () => void) => Promise<T>,

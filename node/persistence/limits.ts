@@ -62,13 +62,13 @@ export const limits = {
   compactIdleTimes: 3,
   /** It waits less while the log grows, and not at all when the log is longer by this share. */
   compactExcessMax: 0.2,
-  /** It tries to store so many bytes for each byte of other frames. Otherwise a large copy could end only after the disk is full. */
+  /** A compaction tries to store so many bytes for each byte of other frames. Otherwise a large copy could end only after the disk is full. */
   compactSpeedMin: 2,
-  /** It catches up by at most so much. Otherwise one large snapshot would take its pauses away for long. */
+  /** A compaction catches up by at most so much. Otherwise it would run without pauses long after a large snapshot. */
   compactBehindBytesMax: 64 * 2 ** 20,
-  /** To catch up, it stores parts for so long without a break. */
+  /** To catch up, a compaction stores parts for so long without a break. */
   compactSliceMs: 3,
-  /** It catches up only while fewer bytes wait for the disk. That slows followers down, and leaves room for leaders. */
+  /** A compaction catches up only while fewer bytes wait for the disk. That slows followers down, and leaves room for leaders. */
   compactWaitingBytesMax: 6 * 2 ** 20,
 } as const;
 

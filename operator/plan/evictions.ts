@@ -102,7 +102,8 @@ function planEvictionsOfOnlyCopies(context: Context, nodes: readonly ObservedNod
   );
   const closed = { maxUnavailable: 0, blockers: [], shards: [] };
   // A spec that is not applied must not give up data.
-  const canMove = isSpecHeld(context) || wantedPlacement(context).stuckEvacuation === undefined;
+  const canMove =
+    isPausedOrInvalid(context) || wantedPlacement(context).stuckEvacuation === undefined;
   if (canMove || moving.length === 0) return { ...closed, moving, exempt };
   // Data that fits nowhere else must not block `kubectl drain` forever.
   if (moving.length === 1) return { ...closed, exempt: [...exempt, ...moving], givesUpData: true };
@@ -110,7 +111,7 @@ function planEvictionsOfOnlyCopies(context: Context, nodes: readonly ObservedNod
   return planEvictionsOfCopies(context, nodes);
 }
 
-const isSpecHeld = ({ cluster, resolved }: Context): boolean =>
+const isPausedOrInvalid = ({ cluster, resolved }: Context): boolean =>
   cluster.spec.paused || resolved.problems.length > 0;
 
 /** A second copy doesn't count if Kubernetes can evict it, too: its pod is not ready, or is drained. */
@@ -127,7 +128,7 @@ function findLastServingNodes(observed: Observed, draining: readonly string[]): 
   );
 }
 
-/** The nodes that have a pod, or should have one. Kubernetes doesn't miss pods beyond the size of the StatefulSet. */
+/** The nodes that have a pod, or should have one. Kubernetes expects no pods beyond the size of the StatefulSet. */
 function podNodes({ nodes, statefulSet }: Observed, podsMax = Infinity): ObservedNode[] {
   const replicas = Math.min(podsMax, Number(statefulSet?.spec?.['replicas'] ?? Infinity));
   return nodes.filter(
@@ -234,7 +235,7 @@ export function judgeEvictable(context: Context): NewCondition {
 }
 
 function awaitedPodsText(context: Context): string {
-  if (isSpecHeld(context)) return '. It waits while the spec is paused or invalid';
+  if (isPausedOrInvalid(context)) return '. It waits while the spec is paused or invalid';
   const { awaited, waiting } = wantedPlacement(context);
   if (awaited !== undefined) {
     return `. It has no room until ${awaited.name} is recreated on a host that is not cordoned`;

@@ -1,4 +1,3 @@
-import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from '../limits.ts';
@@ -24,11 +23,6 @@ async function passTime(world: World, ms: number): Promise<void> {
   await world.settle(100);
 }
 
-const listInSync = (world: World): string[] =>
-  world
-    .list(resourceTypes.Lease)
-    .flatMap(({ metadata }) => metadata.annotations?.['rdb.dev/in-sync'] ?? []);
-
 describe('a node whose disk fails', () => {
   it('does not delay new copies for a dead node', async () => {
     await using world = await World.start();
@@ -40,9 +34,9 @@ describe('a node whose disk fails', () => {
     await passTime(world, limits.unhealthyAfterMs);
     kubernetes.breakPod('demo-2');
     await passTime(world, 1000 * world.cluster.spec.failover.replaceNodeAfterSeconds);
-    for (const members of listInSync(world)) {
-      expect(members).not.to.match(/demo-[12]/);
-      expect(members.split(',').length).to.be.at.least(2);
+    for (const members of world.listInSync()) {
+      expect(members.join()).not.to.match(/demo-[12]/);
+      expect(members.length).to.be.at.least(2);
     }
     expect(world.condition('Balanced')?.message).not.to.match(/[1-9] wait/);
   });
@@ -55,7 +49,7 @@ describe('a node whose disk fails', () => {
     await passTime(world, limits.unhealthyAfterMs);
     world.editSpec({ nodes: 4 });
     await passTime(world, limits.unhealthyAfterMs);
-    expect(listInSync(world).filter((members) => members.includes('demo-1'))).to.have.length(3);
+    expect(world.listInSync().filter((members) => members.includes('demo-1'))).to.have.length(3);
   });
 
   it('lets no proposed move begin', async () => {
@@ -68,7 +62,7 @@ describe('a node whose disk fails', () => {
     await passTime(world, limits.unhealthyAfterMs);
     world.editSpec({ nodes: 6 });
     await passTime(world, limits.unhealthyAfterMs);
-    expect(listInSync(world).join()).not.to.match(/demo-[345]/);
+    expect(world.listInSync().join()).not.to.match(/demo-[345]/);
   });
 
   for (const replicationFactor of [1, 2]) {
@@ -81,7 +75,7 @@ describe('a node whose disk fails', () => {
       world.editSpec({ nodes: 4 });
       await passTime(world, limits.unhealthyAfterMs);
       expect(world.cluster.status?.nodes).to.equal(4);
-      expect(listInSync(world).join()).not.to.contain('demo-4');
+      expect(world.listInSync().join()).not.to.contain('demo-4');
     });
   }
 

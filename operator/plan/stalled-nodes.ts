@@ -62,6 +62,6 @@ export function stalledNodesText(context: Context): string | undefined {
   if (names.length === 0) return undefined;
   return (
     `Copies on ${namesText(names)} don't get in sync. Check the memory, and the network to their leaders. ` +
-    `A lack of memory is in the log: kubectl -n ${cluster.metadata.namespace} logs ${names[0]}`
+    `The log can have the reason: kubectl -n ${cluster.metadata.namespace} logs ${names[0]}`
   );
 }

@@ -88,7 +88,10 @@ function planWantedPlacement(context: Context): WantedPlacement {
   return { ...moves, ...evacuation, stalled, awaitsFigures, rebalance };
 }
 
-/** Plans without the evacuated nodes. If their data fits nowhere, only copies take a detour, and others get a partial repair. */
+/**
+ * Plans without the evacuated nodes. If their data doesn't fit, a cluster with one copy of each shard takes a detour.
+ * Other clusters get a partial repair, also if stalled nodes stop writes.
+ */
 function planEvacuation(
   context: Context,
   plan: PlannerInput,
