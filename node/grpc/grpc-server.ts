@@ -12,6 +12,7 @@ import { ClusterService } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import type { Engine } from '../engine/types.ts';
 import type { Batches } from '../replication/batches.ts';
 import { Listeners } from '../runtime/listeners.ts';
+import { clientSockets } from '../sockets/client-sockets.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
 import { findLoginProblem } from './authorize.ts';
 import { backupService } from './backup-service.ts';
@@ -285,6 +286,7 @@ async function startListeners(
         socket.destroy();
         return;
       }
+      clientSockets.addSocket(socket, { connection: socket });
       if (tls === undefined) {
         tunnels.acceptNew(socket, () => injector.injectConnection(socket));
         return;

@@ -4,6 +4,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { serverLimits } from '../runtime/limits.ts';
 import { Listeners } from '../runtime/listeners.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
+import { clientSockets } from '../sockets/client-sockets.ts';
 import { backlogEvent } from '../sockets/guard-tls.ts';
 import { type ProbedHandle, probedHandleOf } from '../sockets/private-handle.ts';
 import { type Certificates, TlsAcceptor } from '../sockets/tls-acceptor.ts';
@@ -312,6 +313,7 @@ export class RespServer {
       return;
     }
     const newcomer: Newcomer = { connection: socket, tcp: probedHandleOf(socket) };
+    clientSockets.addSocket(socket, newcomer);
     if (this.#services.users.isRequired) {
       this.#places.addStranger(newcomer, socket.remoteAddress ?? '');
     }

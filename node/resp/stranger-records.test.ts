@@ -11,7 +11,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { encode } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
-import { inputMeter } from '../sockets/input-meter.ts';
+import { inputMeter } from '../sockets/traffic-meters.ts';
 
 const authority = makeAuthority();
 const ca = authority.certificate;
@@ -122,11 +122,11 @@ describe('the input of a stranger after QUIT', () => {
     const socket = connect({ port: served.port, host: '127.0.0.1', ca });
     await once(socket, 'secureConnect');
     let checks = 0;
-    inputMeter.onMuchInput = () => checks++;
+    inputMeter.onMuchTraffic = () => checks++;
     socket.on('error', () => undefined).write(`QUIT\r\n${'x'.repeat(2 ** 23)}`);
     const [reply] = await once(socket, 'data');
     for (let left = 500; left > 0; left--) await nextTurn();
-    inputMeter.onMuchInput = undefined;
+    inputMeter.onMuchTraffic = undefined;
     socket.destroy();
     expect(String(reply)).to.equal('+OK\r\n');
     expect(checks).to.be.at.most(1);

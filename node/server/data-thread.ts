@@ -43,7 +43,7 @@ import { SpareMemory } from '../runtime/spare-memory.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import type { NodeAddresses, Topology } from '../runtime/topology.ts';
 import { threadMicroseconds } from '../scripts/processor-time.ts';
-import { inputMeter } from '../sockets/input-meter.ts';
+import { inputMeter } from '../sockets/traffic-meters.ts';
 import { Evictor } from './evictor.ts';
 import { processLimits } from './limits.ts';
 import { makeServices } from './make-services.ts';
@@ -52,6 +52,7 @@ import { watchPauses } from './pause-watch.ts';
 import { Sweeper } from './sweeper.ts';
 import type { FromThread, ThreadStart, ToThread } from './thread-messages.ts';
 import { ThreadQuestions } from './thread-questions.ts';
+import { watchSockets } from './watch-sockets.ts';
 
 /** Starts the thread. The returned function handles messages of the main thread. */
 export function startDataThread(
@@ -240,7 +241,8 @@ class DataThread {
     const bounds = this.#start.memoryBounds.serving;
     const memory = observeProcessMemory(this.#start.memoryLimitBytes);
     const spare = new SpareMemory(memory, this.#services.clock);
-    inputMeter.onMuchInput = watchGarbage(spare);
+    inputMeter.onMuchTraffic = watchGarbage(spare);
+    watchSockets(this.#services, memory, this.#log);
     let setting = 'RDB_RESP_PORT';
     const faultLog = new ClientLog(this.#log, this.#services.clock.monotonicMs);
     try {

@@ -5,10 +5,10 @@ import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { waitingChunksOf } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
-import { inputMeter } from './input-meter.ts';
 import { limits } from './limits.ts';
 import { StreamSocket } from './stream-socket.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
+import { inputMeter } from './traffic-meters.ts';
 
 const ignore = (): void => {};
 const listener = { received: ignore, sent: ignore, ended: ignore, closed: ignore };
@@ -63,9 +63,9 @@ describe('much input in one turn of the event loop', () => {
       const socket = new Socket();
       takeOver(socket);
       let checks = 0;
-      inputMeter.onMuchInput = () => checks++;
-      for (let left = 4; left > 0; left--) socket.push(Buffer.alloc(limits.meteredInputBytes / 2));
-      inputMeter.onMuchInput = undefined;
+      inputMeter.onMuchTraffic = () => checks++;
+      for (let left = 4; left > 0; left--) socket.push(Buffer.alloc(limits.meteredBytes / 2));
+      inputMeter.onMuchTraffic = undefined;
       socket.destroy();
       expect(checks).to.equal(2);
     });

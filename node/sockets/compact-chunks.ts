@@ -3,8 +3,8 @@
  * lengths. Each chunk needs `chunkObjectBytes` more, and a view keeps its whole read buffer alive.
  */
 import { Readable } from 'node:stream';
-import { inputMeter } from './input-meter.ts';
 import { limits } from './limits.ts';
+import { inputMeter } from './traffic-meters.ts';
 
 /** Makes a stream of bytes merge the chunks that wait for its reader. A second call changes nothing. */
 export function compactInput(stream: Readable): void {
@@ -19,7 +19,7 @@ export const waitingChunksOf = (stream: Readable): (Buffer | null)[] =>
 export function pushCompactly(this: Readable, chunk: Buffer | null): boolean {
   const wantsMore = Readable.prototype.push.call(this, chunk);
   if (this.readableLength > 0) compactLastChunk(waitingChunksOf(this));
-  inputMeter.countInput(chunk?.length ?? 0);
+  inputMeter.countBytes(chunk?.length ?? 0);
   return wantsMore;
 }
 

@@ -9,6 +9,7 @@ import type { ByteSocket, SocketListener } from './byte-socket.ts';
 import { limits } from './limits.ts';
 import type { HandleRequest, StreamBinding, TcpHandle } from './private-handle.ts';
 import { ReadBuffer } from './read-buffer.ts';
+import { outputMeter } from './traffic-meters.ts';
 
 /** The status of libuv for "the peer has closed its side". */
 const endOfFile = -4095;
@@ -81,6 +82,7 @@ export class HandleSocket implements ByteSocket {
     const { WriteWrap, streamBaseState, kLastWriteWasAsync } = this.#binding;
     const request = spare ?? new WriteWrap();
     spare = undefined;
+    outputMeter.countBytes(bytes.length);
     const status = this.#handle.writeBuffer(request, bytes);
     if (status !== 0) {
       this.#drop(status);
@@ -100,7 +102,10 @@ export class HandleSocket implements ByteSocket {
     this.#unfinished--;
     if (this.#destroyed) return;
     if (status !== 0) this.#drop(status);
-    else if (this.#unfinished === 0) this.#listener.sent();
+    else if (this.#unfinished === 0) {
+      if (this.#ending) this.#shutDown();
+      this.#listener.sent();
+    }
   };
 
   pause(): void {
@@ -118,9 +123,14 @@ export class HandleSocket implements ByteSocket {
   end(): void {
     if (this.#ending || this.#destroyed) return;
     this.#ending = true;
+    // libuv could wait for the writes, but it allows no reset meanwhile (client-sockets.ts).
+    if (this.#unfinished === 0) this.#shutDown();
+  }
+
+  #shutDown(): void {
     const request = new this.#binding.ShutdownWrap();
     request.oncomplete = () => this.#onShut();
-    // libuv first sends the waiting bytes. An error means that the connection is already broken.
+    // An error means that the connection is already broken.
     const status = this.#handle.shutdown(request);
     if (status !== 0) this.#drop(status);
   }

@@ -19,8 +19,8 @@ export const limits = {
   secureReadAheadBytes: 16 * 1024,
   /** Bytes that a relay passes to TLS at once. Longer: TLS keeps a larger buffer, and decrypts more for a paused reader. */
   relayedPieceBytes: 16 * 1024,
-  /** Input of a thread's streams between two checks of its garbage. Less: the checks take noticeable time. */
-  meteredInputBytes: 2 * 1024 * 1024,
+  /** Input or output of a thread between two checks of its memory. Less: the checks take noticeable time. */
+  meteredBytes: 2 * 1024 * 1024,
   /** Memory of a waiting chunk in addition to its bytes. Measured: 380. */
   chunkObjectBytes: 400,
   /** Shorter chunks are merged while they wait. Longer: more copies. Shorter: more memory for their objects. */

@@ -23,6 +23,10 @@ export interface TcpHandle {
   writeBuffer(request: HandleRequest, bytes: Uint8Array): number;
   shutdown(request: HandleRequest): number;
   close(done: () => void): void;
+  /** Like `close`, but the kernel drops unsent bytes and resets the connection. */
+  reset?(done: () => void): void;
+  /** The file descriptor. It is negative on Windows. */
+  readonly fd?: number;
 }
 
 export interface StreamBinding {

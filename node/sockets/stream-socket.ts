@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { ByteSocket, SocketListener } from './byte-socket.ts';
 import { compactInput, copyChunks, limitReadAhead } from './compact-chunks.ts';
 import { limits } from './limits.ts';
+import { outputMeter } from './traffic-meters.ts';
 
 export class StreamSocket implements ByteSocket {
   readonly #socket: Socket;
@@ -65,6 +66,7 @@ export class StreamSocket implements ByteSocket {
   }
 
   #writeChunk(bytes: Uint8Array): void {
+    outputMeter.countBytes(bytes.length);
     this.#socket.write(bytes, this.#onSent);
     this.#unsentWrites++;
   }

@@ -6,6 +6,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { checkHellos, handshakeRecord, keyGroups } from './client-hello.ts';
+import { clientSockets } from './client-sockets.ts';
 import { compactInput, copyChunks } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
 import { HandshakePace } from './handshake-pace.ts';
@@ -221,6 +222,7 @@ export class TlsAcceptor {
       this.#pending.delete(name);
       this.#partial.delete(pending);
       socket.allowHalfOpen = pending.allowHalfOpen;
+      clientSockets.addTls(socket);
       pending.listener.onAccepted(guardTls(socket));
     });
     server.on('tlsClientError', (_, socket) => socket.destroy());

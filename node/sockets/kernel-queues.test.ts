@@ -1,0 +1,21 @@
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { parseQueues } from './kernel-queues.ts';
+
+const ipv6 = '0000000000000000FFFF00000100007F';
+const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
+   0: 0100007F:18EB 00000000:0000 0A 00000000:00000007 00:00000000 00000000     0        0 11 1
+   1: 0100007F:18EB 0100007F:9C40 01 00000100:00000001 04:00000014 00000000     0        0 12 2
+   2: 0100007F:9C40 0100007F:18EB 01 00000000:00010000 00:00000000 00000000     0        0 13 1
+   3: 0100007F:18EB 0100007F:9C41 01 00000000:00000000 02:00000014 00000000     0        0 14 2
+10000: ${ipv6}:18EB ${ipv6}:9C42 04 00000010:00000000 01:00000014 00000000 65532        0 0 2
+`;
+
+describe('the queues of the kernel', () => {
+  it('omit listeners, idle connections and other ports', () => {
+    expect(parseQueues(table, [0, 6379])).to.deep.equal([
+      { inode: 12, bytes: 257, isStalled: true },
+      { inode: 0, bytes: 16, isStalled: false },
+    ]);
+  });
+});
