@@ -16,6 +16,8 @@ export const annotations = {
   /** On the ConfigMap: the generation of each shard up to which losses have been reported. */
   // An old name, which the objects of existing clusters contain.
   reportedGenerations: 'rdb.dev/told-generations',
+  /** On the Lease of a shard: the last generation that begins with a stored copy, and so is no loss. */
+  recoveredGeneration: 'rdb.dev/recovered-generation',
   /** On the ConfigMap: where shards were split (plan/known-splits.ts). */
   splits: 'rdb.dev/splits',
   /** On pods: names of the labels and annotations that came from spec.podMetadata. */

@@ -36,7 +36,6 @@ export class ObservationHistory {
   readonly #grants = new Map<string, readonly Grant[]>();
   readonly #lostGenerations = new Map<string, number>();
   readonly #hibernatedGenerations = new Map<string, number>();
-  readonly #recoveredGenerations = new Map<string, number | undefined>();
   readonly #lossCounts = new Map<string, number>();
   readonly #loads = new Map<string, LoadHistory>();
 
@@ -134,18 +133,6 @@ export class ObservationHistory {
     if (this.#lostGenerations.get(key) === generation) return;
     setBounded(this.#lostGenerations, key, generation);
     setBounded(this.#lossCounts, clusterUid, this.countLosses(clusterUid) + 1);
-  }
-
-  /** Records the generation that will begin with a stored copy. Undefined: the next one begins empty. */
-  recordRecovery(
-    clusterUid: string,
-    { shard, generation }: { readonly shard: number; readonly generation: number | undefined },
-  ): void {
-    setBounded(this.#recoveredGenerations, `${clusterUid}/${shard}`, generation);
-  }
-
-  recoveredGeneration(clusterUid: string, shard: number): number | undefined {
-    return this.#recoveredGenerations.get(`${clusterUid}/${shard}`);
   }
 
   countLosses(clusterUid: string): number {

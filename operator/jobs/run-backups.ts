@@ -297,7 +297,9 @@ function findLoginObstacle(
 }
 
 async function deleteOldJobs(tools: Tools, jobs: readonly KubernetesObject[]): Promise<void> {
-  for (const job of jobs.slice(limits.backupJobsKept)) await deleteJob(tools, job);
+  // Each deletion causes another reconcile. Refused ones would otherwise add up without a bound.
+  const old = jobs.slice(limits.backupJobsKept).slice(0, limits.similarRefusalsMax);
+  for (const job of old) await deleteJob(tools, job);
 }
 
 /** Sends Events about new results, and writes the status if it has changed. */

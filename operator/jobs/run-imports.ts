@@ -14,6 +14,7 @@ import {
 } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
+import { isApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
@@ -156,24 +157,31 @@ async function judgeJob(
   if (fault !== undefined) {
     return { ...judged, imported: importCondition('Imported', 'CannotStart', fault) };
   }
-  if (source.spec.cutOver) await orderCutOver(tools, source, state.pod);
+  const refusal = source.spec.cutOver ? await orderCutOver(tools, source, state.pod) : undefined;
   requestRecheck(findings, limits.importProgressMs);
   const address = state.pod?.status?.podIP;
   const answer = parseProgress(address && (await tools.fetchImportProgress(address)));
   const phase = answer?.phase ?? lastPhaseOf(source);
-  return { ...judged, ...answer?.progress, imported: importCondition('Imported', phase) };
+  return { ...judged, ...answer?.progress, imported: importCondition('Imported', phase, refusal) };
 }
 
+/** Returns why the API server refuses the order. */
 async function orderCutOver(
   tools: Tools,
   { spec }: RDbImport,
   pod: KubernetesObject | undefined,
-): Promise<void> {
+): Promise<string | undefined> {
   const order = spec.acceptMissing ? 'accept-missing' : 'true';
-  if (pod === undefined || annotationOf(pod, annotations.cutOver) === order) return;
+  if (pod === undefined || annotationOf(pod, annotations.cutOver) === order) return undefined;
   const texts = { ...pod.metadata.annotations, [annotations.cutOver]: order };
   const metadata = { ...pod.metadata, annotations: texts };
-  await tools.api.replace(resourceTypes.Pod, { ...pod, metadata });
+  try {
+    await tools.api.replace(resourceTypes.Pod, { ...pod, metadata });
+    return undefined;
+  } catch (error) {
+    if (!isApiError(error, 'Forbidden', 'Invalid')) throw error;
+    return `The order to take over can't be written into pod ${metadata.name}: ${error.message}`;
+  }
 }
 
 const phases = ['Copying', 'Following', 'DataMissing', 'TakingOver'] as const;

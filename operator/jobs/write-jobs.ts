@@ -33,7 +33,12 @@ export async function createJob(tools: Tools, job: KubernetesObject): Promise<st
 export async function deleteJob(tools: Tools, job: KubernetesObject): Promise<void> {
   const { uid, resourceVersion, deletionTimestamp } = job.metadata;
   if (deletionTimestamp !== undefined || uid === undefined || resourceVersion === undefined) return;
-  await tools.api.delete(resourceTypes.Job, keyOf(job), { uid, resourceVersion });
+  try {
+    await tools.api.delete(resourceTypes.Job, keyOf(job), { uid, resourceVersion });
+  } catch (error) {
+    // A policy that protects this Job must not stop other backups and imports.
+    if (!isApiError(error, 'Forbidden', 'Invalid')) throw error;
+  }
 }
 
 /** Whether the Job was built from other settings than `wanted`. */

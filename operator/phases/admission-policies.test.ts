@@ -1,10 +1,11 @@
 import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { asImport } from '../jobs/rdbimport.ts';
 import { ApiError } from '../object-api.ts';
 import { World } from '../testing/world.ts';
 
-const { PersistentVolumeClaim, Pod, StatefulSet } = resourceTypes;
+const { Job, PersistentVolumeClaim, Pod, StatefulSet } = resourceTypes;
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 const larger = { ...persistence, volumeClaim: { size: '50Gi' } };
 const denial = new ApiError('Forbidden', 'admission webhook "policy" denied the request');
@@ -55,6 +56,36 @@ describe('a cluster with volumes under an admission policy', () => {
     world.editSpec({ persistence: { ...larger, whenDeleted: 'Delete' } });
     await world.settle();
     expect(uidOfSet()).to.equal(uid);
+  });
+
+  for (const hibernate of [false, true]) {
+    it(`${hibernate ? 'wakes up' : 'grows'} while its StatefulSet can't be replaced`, async () => {
+      world.editSpec({ hibernate });
+      await world.passMinutes(2);
+      refuse('create', StatefulSet);
+      world.editSpec({ hibernate: false, nodes: 5, persistence: larger });
+      await world.passMinutes(2);
+      expect(world.list(Pod)).to.have.length(5);
+    });
+  }
+
+  it('runs all backups although their old Jobs must stay', async () => {
+    world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '{}' });
+    for (const name of ['a', 'b']) {
+      world.createBackup({ schedule: '* * * * *', to: { claimName: name } }, name);
+    }
+    refuse('delete', Job);
+    await world.passMinutes(12);
+    const jobs = world.list(Job).filter(({ metadata }) => metadata.name.startsWith('b'));
+    expect(jobs.length).to.be.at.least(10);
+  });
+
+  it('reports why an import gets no order to take over', async () => {
+    refuse('replace', Pod);
+    world.createImport({ server: { name: 'old', key: 'url' }, cutOver: true });
+    await world.passMinutes(1);
+    const { status } = asImport(world.get(resourceTypes.RDbImport, 'takeover'));
+    expect(status?.conditions?.[0]?.message).to.contain(denial.message);
   });
 
   it('gets the next StatefulSet if a quota allows only one', async () => {

@@ -55,7 +55,10 @@ export async function applyStatefulSet(
   if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
   if (!makesClaims(wanted) && areVolumesNeeded(context)) return startPods(context, known, wanted);
   // A blocked reconcile creates no StatefulSet, so the old one must stay.
-  if (isBlocked(findings) || (await isRefused(context, wanted))) return undefined;
+  if (isBlocked(findings) || (await isRefused(context, wanted))) {
+    const needsPods = Number(wanted.spec?.['replicas']) > Number(known.spec?.['replicas']);
+    return needsPods ? startPods(context, known, wanted) : undefined;
+  }
   const { name, uid = '' } = known.metadata;
   await tools.events.record(cluster, {
     reason: 'VolumesChanging',

@@ -71,6 +71,7 @@ describe('shards with stored copies', () => {
     world.edit(resourceTypes.Lease, 'demo-shard-0', (lease) =>
       JSON.parse(JSON.stringify(lease).replace('RecoveredFromVolume', 'LeaderLost')),
     );
+    world.restartOperator();
     await world.passMinutes(1);
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
   });

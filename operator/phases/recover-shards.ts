@@ -182,7 +182,7 @@ async function recoverShard(
     return 'undecided';
   }
   const chosen = recoverFrom(content, copy);
-  const isWritten = await writeShard(context, lease, {
+  const next = {
     ...chosen,
     lastFailover: {
       node: content.leader?.node ?? copy.member.node,
@@ -191,11 +191,9 @@ async function recoverShard(
       detectionMilliseconds: Math.max(0, Math.round(nowMs - loss.sinceMs)),
       promotionMilliseconds: 0,
     },
-  });
-  if (!isWritten) return 'undecided';
-  const generation = chosen.generation + 1;
-  tools.history.recordRecovery(context.cluster.metadata.uid, { shard, generation });
-  return 'written';
+  };
+  const recovery = { [annotations.recoveredGeneration]: String(chosen.generation + 1) };
+  return (await writeShard(context, lease, next, recovery)) ? 'written' : 'undecided';
 }
 
 /** One Event names the source of all shards. */

@@ -144,7 +144,6 @@ async function recreateLease(
     return;
   }
   if (!mayCreate()) return;
-  if (isEmpty) tools.history.recordRecovery(cluster.metadata.uid, { shard, generation: undefined });
   const { epoch, generation, leader, inSync, splitEpoch } = recreated;
   // Keep all nodes with data assigned, the leader first. The next reconcile corrects the number of
   // copies.

@@ -54,10 +54,13 @@ export async function writeShard(
   context: Context,
   lease: Lease,
   content: ShardLeaseContent,
+  annotations: Readonly<Record<string, string | null>> = {},
 ): Promise<boolean> {
   const { tools, cluster } = context;
   const store = tools.leases(cluster.metadata.namespace);
-  const outcome = await store.update(lease, formatShardLease(content, tools.nowMs()));
+  const write = formatShardLease(content, tools.nowMs());
+  const change = { ...write, annotations: { ...write.annotations, ...annotations } };
+  const outcome = await store.update(lease, change);
   if (outcome.kind === 'won') return true;
   if (outcome.kind !== 'refused' || outcome.reason !== 'Forbidden') {
     throw new ApiError('Conflict', outcome.message);

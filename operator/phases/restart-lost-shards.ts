@@ -136,8 +136,8 @@ async function restartShard(context: Context, { shard }: Loss): Promise<void> {
   }
   const { lease, content, loss, observed } = confirmed;
   const next = nextGeneration(content, loss, observed, tools.nowMs());
-  tools.history.recordRecovery(context.cluster.metadata.uid, { shard, generation: undefined });
-  if (await writeShard(context, lease, next)) findings.lostShards.delete(shard);
+  const noRecovery = { [annotations.recoveredGeneration]: null };
+  if (await writeShard(context, lease, next, noRecovery)) findings.lostShards.delete(shard);
 }
 
 /** Moves ready nodes to the front of the assignment, because its first node takes a free Lease. */

@@ -6,6 +6,7 @@
 
 import { recoveryCause } from '@r-db/proto/choose-copy.ts';
 import { limits } from '../limits.ts';
+import { annotations } from '../object-names.ts';
 import type { ObservationHistory } from '../observation-history.ts';
 import type { Observed } from '../observe-cluster.ts';
 import type { Failover } from '../rdbcluster.ts';
@@ -67,7 +68,7 @@ export function findUnreportedLosses(
   const shards = new Map<number, number>();
   const recovered = new Map<number, number>();
   let youngestMs = Number.NEGATIVE_INFINITY;
-  for (const [shard, { content }] of observed.shards) {
+  for (const [shard, { content, lease }] of observed.shards) {
     if (content === undefined || content.generation <= (reported.generations[shard] ?? 1)) continue;
     const { generation, lastFailover, assignment } = content;
     const fact = `${observed.cluster.metadata.uid}/${shard} generation ${generation}`;
@@ -77,7 +78,7 @@ export function findUnreportedLosses(
     const wasRecovered =
       lastFailover !== undefined &&
       !isLoss(lastFailover.cause) &&
-      history.recoveredGeneration(observed.cluster.metadata.uid, shard) === generation;
+      lease.annotations[annotations.recoveredGeneration] === String(generation);
     // The shard has all of its data, or what its volumes had.
     if (lastFailover?.cause === recoveryCause || wasRecovered) {
       recovered.set(shard, generation);

@@ -73,6 +73,17 @@ describe('a ready node that never catches up', () => {
     for (const members of world.listInSync()) expect(members.length).to.be.at.least(2);
   });
 
+  it('is not chosen again as a replacement for another one', async () => {
+    world.kubernetes.zones.clear();
+    for (let host = 0; host < 7; host++) world.kubernetes.zones.set(`host-${host}`, 'zone');
+    world.create({ nodes: 5, shards: 6, replicationFactor: 2 });
+    await world.settle();
+    world.kubernetes.stuck.add('demo-1').add('demo-2');
+    world.kubernetes.breakPod('demo-0');
+    await world.passMinutes(40);
+    for (const members of world.listInSync()) expect(members).to.have.length(2);
+  });
+
   it('is replaced if shards refuse writes without it', async () => {
     await stallNode({ nodes: 5 });
     world.kubernetes.stuck.add('demo-0');

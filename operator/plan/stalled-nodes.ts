@@ -10,15 +10,17 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isReady } from './pod-health.ts';
 import { copiesOf } from './serving-copies.ts';
 
-/** Returns the name of the target for each copy that a ready node is receiving. */
-export function listCopyTargets(observed: Observed): string[] {
-  const { replicationFactor } = observed.cluster.spec;
+/** Returns the name of the target for each copy that a ready node is receiving. `places`: how many nodes of each assignment count. */
+export function listCopyTargets(
+  observed: Observed,
+  places = observed.cluster.spec.replicationFactor,
+): string[] {
   const ready = new Set(observed.nodes.filter(({ pod }) => isReady(pod)).map(({ name }) => name));
   const copies = copiesOf(observed);
   return [...observed.shards].flatMap(([shard, { content }]) => {
     const { leader, inSync } = copies(shard);
     if (leader === undefined || content === undefined) return [];
-    const intended = content.assignment.slice(0, replicationFactor);
+    const intended = content.assignment.slice(0, places);
     return intended.filter((node) => ready.has(node) && !inSync.has(node));
   });
 }
@@ -26,7 +28,8 @@ export function listCopyTargets(observed: Observed): string[] {
 /** Returns the nodes that have lacked copies for longer than all of their data would need. */
 export function findStalledNodes(context: Context): string[] {
   const { observed, cluster, tools, findings, nowMs } = context;
-  const targets = new Set(listCopyTargets(observed));
+  // A repair moves a stalled node behind its replacement. It must not look healthy there.
+  const targets = new Set(listCopyTargets(observed, Number.POSITIVE_INFINITY));
   return observed.nodes.flatMap(({ name, lease }) => {
     const subject = `${cluster.metadata.uid}/${name} is catching up`;
     const state = `${targets.has(name)} ${lease?.content?.member?.incarnation}`;
