@@ -1,6 +1,7 @@
 /** Runs the commands of `docs/backup.md` for a cluster of local processes. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
@@ -93,6 +94,30 @@ describe('docs/backup.md', function () {
     expect(ran.out).to.match(/^2 keys restored/);
     expect(ran.err).to.contain('refused 1 keys, such as long: ERR');
     expect(ran.code).to.equal(1);
+  });
+
+  it('fails if a shard loses its only copy during the restore', async () => {
+    const name = (await run('rdb backup create ./lost')).out.split(':')[0];
+    // A pipe holds the restore at a known point.
+    const path = join(folder, `lost/${name}/manifest.json`);
+    const manifest = readFileSync(path);
+    rmSync(path);
+    execFileSync('mkfifo', [path]);
+    const others = await freePorts(2);
+    await using fragile = await startLocalCluster({
+      ports: others,
+      replicationFactor: 1,
+      shards: 2,
+    });
+    const restoring = run(
+      `rdb backup restore ./lost ${name} --addresses 127.0.0.1:${others[0]?.grpc}`,
+    );
+    const pipe = await open(path, 'w');
+    fragile.nodes[1]?.signal('SIGKILL');
+    await pipe.writeFile(manifest).finally(() => pipe.close());
+    const { code, err } = await restoring;
+    expect(err).to.contain('all nodes with shard 1 have ended');
+    expect(code).to.equal(1);
   });
 
   it('warns of the keys that a smaller cache evicts', async () => {

@@ -5,6 +5,7 @@ import { exitAfterOutput } from '@r-db/client/cli/exit-after-output.ts';
 import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
+import { watchGenerations } from '@r-db/client/import/generation-watch.ts';
 import { evictionReason } from '@r-db/client/import/import-report.ts';
 import { chooseAccess, parseTarget } from '@r-db/client/login.ts';
 import { type Client, connect } from '@r-db/client/rdb-client.ts';
@@ -55,7 +56,11 @@ async function run(): Promise<void> {
       const targets = addresses.map(parseTarget).filter((target) => target !== undefined);
       const access = chooseAccess(targets, login);
       const options = { access, signal, timeoutMs: connectMs };
-      await restore((onRefusal) => ClusterWriter.open(client, { ...options, onRefusal }), given);
+      await restore(
+        client,
+        (onRefusal) => ClusterWriter.open(client, { ...options, onRefusal }),
+        given,
+      );
     }
   }
 }
@@ -84,10 +89,12 @@ async function create(
 }
 
 async function restore(
+  client: Client,
   openWriter: OpenWriter,
   { store, key, replaces, backup: named }: BackupArguments,
 ): Promise<void> {
   const backup = named ?? (await newestBackup(store));
+  const checkCluster = await watchGenerations(client, stop.signal);
   await using cluster = await openWriter(() => undefined);
   if (!replaces) await requireEmpty(cluster);
   // Earlier evictions don't belong to this restore.
@@ -101,6 +108,7 @@ async function restore(
     signal,
     onProgress,
   });
+  await checkCluster();
   print(`${keys} keys restored from ${backup}`);
   // The backup of a full cache can be slightly too large. That must not keep its Service closed.
   const evictions = await cluster.evictions.countNewEvictions();

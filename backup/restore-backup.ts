@@ -114,8 +114,9 @@ async function loadShard(
     // A hostile store can now send another file that was encrypted with the same key.
     if (hash.digest('hex') !== sha256) throw new BackupError('it has changed during the restore');
   } catch (error) {
-    if (!(error instanceof BackupError)) throw error;
-    throw damaged(store, { backup, why: `file ${file}: ${error.message}` });
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!(error instanceof BackupError) && !String(code).startsWith('ZSTD_')) throw error;
+    throw damaged(store, { backup, why: `file ${file}: ${message}` });
   }
 }
 

@@ -133,6 +133,17 @@ describe('the S3 store', function () {
     expect(answers).to.deep.equal([]);
   });
 
+  it('repeats an object after a time-out, or after an error with the status 200', async () => {
+    const answers: [number, string][] = [
+      [400, errorOf('RequestTimeout')],
+      [200, errorOf('InternalError')],
+      [200, ''],
+    ];
+    using fake = await startStore(() => answers.shift() ?? [500, '']);
+    await fake.store.write('short', chunks(10));
+    expect(answers).to.deep.equal([]);
+  });
+
   it('names the settings for a private authority at once', async () => {
     const { certificate: cert, key } = makeAuthority().issue('store');
     await using secure = createTlsServer({ cert, key }).listen(0, '127.0.0.1');

@@ -108,7 +108,7 @@ export class S3Store implements BackupStore {
       const text = String((await this.#send({ method: 'GET', key: '', query, result })).content);
       names.push(...textsOf(text, 'Key').map((key) => key.slice(prefix.length)));
       [token] = textsOf(text, 'NextContinuationToken');
-    } while (token !== undefined);
+    } while (token);
     return names.sort();
   }
 
@@ -154,7 +154,7 @@ export class S3Store implements BackupStore {
       const signal = AbortSignal.timeout(s3TimeoutMs);
       const answer = await this.#client
         .fetch(url, { method, headers, signal, ...content })
-        .then((response) => readAnswer(response, result))
+        .then((response) => readAnswer(response, { method, result }))
         .catch((error: Error) => error);
       const hasAnswer = !(answer instanceof Error);
       if (hasAnswer && answer.status < 300) return answer;
@@ -181,19 +181,26 @@ export class S3Store implements BackupStore {
   }
 }
 
-/** Throws if the transfer breaks, or if a successful answer lacks the end of its `result`. */
-async function readAnswer(response: Response, result: string | undefined): Promise<S3Answer> {
+/** Throws if the transfer breaks, or if a successful answer contains an error or lacks the end of its `result`. */
+async function readAnswer(
+  response: Response,
+  { method, result }: { readonly method: string; readonly result: string | undefined },
+): Promise<S3Answer> {
   const { ok, status, headers } = response;
   const content = Buffer.from(await response.arrayBuffer());
-  if (ok && result !== undefined && !content.includes(`</${result}>`)) {
-    const [code = `the ${result} is incomplete`] = textsOf(String(content), 'Code');
+  const isIncomplete = result !== undefined && !content.includes(`</${result}>`);
+  if (ok && (isIncomplete || (method === 'PUT' && content.includes('<Error>')))) {
+    const [code = `the ${result ?? 'answer'} is incomplete`] = textsOf(String(content), 'Code');
     throw new Error(code);
   }
   return { status, headers, content };
 }
 
 const isTemporary = (answer: S3Answer | Error): boolean =>
-  answer instanceof Error || answer.status >= 500 || answer.status === 429;
+  answer instanceof Error ||
+  answer.status >= 500 ||
+  [408, 429].includes(answer.status) ||
+  answer.content.includes('<Code>RequestTimeout</Code>');
 
 /** Joins chunks to parts of equal length. Only the last one can be shorter. */
 async function* joinParts(

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
+import { watchGenerations } from '../import/generation-watch.ts';
 import { importKeys } from '../import/import-keys.ts';
 import { ImportReport } from '../import/import-report.ts';
 import { findMasters, importMasters } from '../import/import-server.ts';
@@ -93,7 +94,9 @@ async function importFile(file: string, { client, context, report }: Import): Pr
     throw new UsageError(`${name}: ${error.message}`);
   });
   await using writer = await openWriter(client, context, report);
+  const checkCluster = await watchGenerations(client, context.signal);
   await importKeys(reader, { writer, report, replaces: context.args.flag('replace'), name });
+  await checkCluster();
   if (await hasFurtherData(reader)) report.addProblem(laterWrites);
   report.addEvictions(await writer.evictions.countNewEvictions());
 }
@@ -107,7 +110,8 @@ async function importLive(url: string, { client, context, report }: Import): Pro
   const masters = await findMasters(address, { timeoutMs, signal });
   await using writer = await openWriter(client, context, report);
   const replaces = args.flag('replace');
-  const options = { writer, report, replaces, timeoutMs, signal };
+  const checkCluster = await watchGenerations(client, signal);
+  const options = { writer, report, replaces, timeoutMs, signal, checkCluster };
   if (args.flag('cut-over')) {
     await importMasters(masters, { ...options, cutOver: Promise.resolve() });
     return;

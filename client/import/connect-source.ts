@@ -11,15 +11,17 @@ export class SourceError extends RdbError {
   }
 }
 
-/** Connects and logs in. Rejects with SourceError. */
+/** Connects and logs in. The signal also closes the connection, because a silent source would keep calls open. Rejects with SourceError. */
 export async function connectSource(
   address: RedisAddress,
   options: Parameters<typeof RedisConnection.open>[1],
 ): Promise<RedisConnection> {
-  return await RedisConnection.open(address, options).catch((error: unknown) => {
+  const source = await RedisConnection.open(address, options).catch((error: unknown) => {
     options.signal.throwIfAborted();
     throw error instanceof RdbError ? new SourceError(error, address) : error;
   });
+  options.signal.addEventListener('abort', () => void source[Symbol.asyncDispose]());
+  return source;
 }
 
 function adviceFor({ reason, cause, message }: RdbError, { tls }: RedisAddress): string {

@@ -40,12 +40,12 @@ export async function followServer(
 ): Promise<void> {
   const { writer, report, replaces } = options;
   await using link = opened;
-  await using source = await connectSource(address, options);
-  const progress = report.addSource(source.name);
-  progress.hasSentinels = await hasSentinels(source);
+  const progress = await announceSource(address, options);
   const expiring = new ExpiringKeys();
-  await link.copyAll((reader) => importKeys(reader, { ...options, name: source.name, expiring }));
+  await link.copyAll((reader) => importKeys(reader, { ...options, name: progress.name, expiring }));
   report.addEvictions(await writer.evictions.countNewEvictions());
+  // The source or a proxy can close a connection that is idle during the copy.
+  await using source = await connectSource(address, options);
   await using cluster = await writer.connectAgain();
   const { valueBytesMax } = writer;
   const stream = new StreamWriter({ cluster, source, report, expiring, replaces, valueBytesMax });
@@ -62,6 +62,16 @@ export async function followServer(
     // The end of the connections ends all three.
     for (const work of [measuring, takingOver]) work.catch(() => undefined);
   }
+}
+
+async function announceSource(
+  address: RedisAddress,
+  options: FollowOptions,
+): Promise<SourceProgress> {
+  await using source = await connectSource(address, options);
+  const progress = options.report.addSource(source.name);
+  progress.hasSentinels = await hasSentinels(source);
+  return progress;
 }
 
 /** Each Sentinel subscribes to this channel. Returns false if the user can't ask for that. */
@@ -100,7 +110,7 @@ async function measureLag(
   { progress, signal }: { readonly progress: SourceProgress; readonly signal: AbortSignal },
 ): Promise<void> {
   for (;;) {
-    const offset = offsetIn(await source.call('INFO', 'replication'));
+    const offset = await readOffset(source, signal);
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
     await wait(offsetPollMs, undefined, { signal });
@@ -125,6 +135,9 @@ async function takeOver(options: TakeOver): Promise<void> {
   while (progress.lagBytes === undefined || progress.lagBytes > lagBytesMax) {
     await wait(offsetPollMs, undefined, { signal });
   }
+  await cutOver.isWanted;
+  // A dead link or a backlog must not prolong the pause.
+  await awaitWrites(options);
   await cutOver.ready();
   stream.endRetries();
   progress.phase = 'taking over';
@@ -137,14 +150,7 @@ async function takeOver(options: TakeOver): Promise<void> {
       `${source.name} can't pause writes, which needs Redis 6.2 or later: ${error.message}`,
     );
   }
-  const last = offsetIn(await source.call('INFO', 'replication'));
-  const untilMs = Date.now() + pauseMs / 2;
-  while (stream.applied < last) {
-    if (Date.now() > untilMs) {
-      throw new RdbError('DEADLINE_EXCEEDED', `the last writes of ${source.name} don't arrive`);
-    }
-    await wait(offsetPollMs / 10, undefined, { signal });
-  }
+  await awaitWrites(options);
   await stream.copyPostponedKeys();
   progress.lagBytes = 0;
   progress.commands = stream.commands;
@@ -155,4 +161,28 @@ async function takeOver(options: TakeOver): Promise<void> {
     (name) => report.hasEvictions || report.canBeMissing(name),
   );
   progress.phase = 'done';
+}
+
+/** Waits until the cluster has all writes that the source has now. */
+async function awaitWrites({ source, stream, signal }: TakeOver): Promise<void> {
+  const last = offsetIn(await source.call('INFO', 'replication'));
+  const untilMs = Date.now() + pauseMs / 2;
+  while (stream.applied < last) {
+    if (Date.now() > untilMs) {
+      throw new RdbError('DEADLINE_EXCEEDED', `the last writes of ${source.name} don't arrive`);
+    }
+    await wait(offsetPollMs / 10, undefined, { signal });
+  }
+}
+
+/** Waits while the source runs a long script. */
+async function readOffset(source: RedisConnection, signal: AbortSignal): Promise<number> {
+  for (;;) {
+    try {
+      return offsetIn(await source.call('INFO', 'replication'));
+    } catch (error) {
+      if (!(error instanceof ReplyError) || !error.message.startsWith('BUSY')) throw error;
+      await wait(offsetPollMs, undefined, { signal });
+    }
+  }
 }

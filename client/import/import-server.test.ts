@@ -107,6 +107,73 @@ describe('rdb import of a live server', function () {
     }
   });
 
+  it('continues if the source closes idle connections during the copy', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: changes, closesIdle: true },
+      answer: ([name = '']) => answers[name],
+    });
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
+    expect(ran.code, ran.err).to.equal(exitCodes.ok);
+    await expectChanges();
+  });
+
+  it('fails without a pause if a shard has lost its only copy meanwhile', async () => {
+    const ports = await freePorts(2);
+    await using fragile = await startLocalCluster({ ports, replicationFactor: 1, shards: 2 });
+    await using other = await ImportTarget.connect(ports[0] as NodePorts);
+    await using source = await FakeSource.start({ file, commands: [], answer: () => undefined });
+    async function* orderAfterLoss(): AsyncGenerator<Buffer> {
+      const countQuestions = () =>
+        source.received.filter((one) => one === 'INFO replication').length;
+      while (countQuestions() < 2) await setTimeout(50);
+      fragile.nodes[1]?.signal('SIGKILL');
+      while (fragile.shard(1).generation === 1) await setTimeout(50);
+      yield Buffer.from('accept-missing\n');
+    }
+    const ran = await other.rdb(['import', source.url], orderAfterLoss());
+    expect(ran.err).to.contain('all nodes with shard 1 have ended');
+    expect(source.received.join()).to.not.contain('PAUSE');
+  });
+
+  it('waits for a long script, and pauses nothing while writes are missing', async () => {
+    let questions = 0;
+    const ahead = '+master_repl_offset:9999\r\n';
+    await using source = await FakeSource.start({
+      ...{ file, commands: changes },
+      answer: ([name = '', section]) => {
+        if (section !== 'replication') return answers[name];
+        return [ahead, '-BUSY\r\n', ahead, ahead, ahead, ahead][questions++] ?? '-ERR gone\r\n';
+      },
+    });
+    expect((await target.rdb(['import', source.url, ...takeOver])).err).to.contain('ERR gone');
+    expect(source.received.join()).to.not.contain('PAUSE');
+  });
+
+  it('does not take a busy source for one that accepts no replicas', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: changes },
+      answer: ([name = '']) => (name === 'REPLCONF' ? '-BUSY with a script\r\n' : answers[name]),
+    });
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
+    expect(ran.err).to.contain('BUSY with a script');
+  });
+
+  for (const refusals of [2, Number.POSITIVE_INFINITY]) {
+    it(`${refusals === 2 ? 'retries' : 'reports'} the end of a pause that has failed`, async () => {
+      let attempts = 0;
+      await using source = await FakeSource.start({
+        ...{ file, commands: changes },
+        answer: ([name = '', verb]) => {
+          const fails = name === 'SCAN' || (verb === 'UNPAUSE' && ++attempts <= refusals);
+          return fails ? '-BUSY\r\n' : answers[name];
+        },
+      });
+      const ran = await target.rdb(['import', source.url, ...takeOver]);
+      expect(attempts).to.be.at.least(3);
+      expect(ran.err.includes('send CLIENT UNPAUSE'), ran.err).to.equal(refusals > 2);
+    });
+  }
+
   it('continues behind the last command after the connection broke', async () => {
     await using source = await FakeSource.start({
       ...{ file, commands: changes, breakAfter: 100 },

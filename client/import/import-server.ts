@@ -14,6 +14,8 @@ import { requireList, requireMaster } from './source-keys.ts';
 export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver' | 'hasOtherMasters'> {
   /** Resolves when the cluster should take over. Until then, the import follows the source. */
   readonly cutOver: Promise<void>;
+  /** Rejects if the cluster has lost imported keys. It is called before the pause and after the last write. */
+  readonly checkCluster?: () => Promise<void>;
 }
 
 export interface Master extends RedisAddress {
@@ -25,7 +27,7 @@ type ConnectOptions = Pick<FollowOptions, 'timeoutMs' | 'signal'>;
 
 /**
  * Resolves when the cluster has taken over from all servers. Hosted services that accept no replicas are
- * copied without later changes. Rejects with RdbError; then the source accepts writes again.
+ * copied without later changes. Rejects with RdbError; then the source accepts writes again, unless the error names it.
  */
 export async function importMasters(
   masters: readonly Master[],
@@ -41,6 +43,7 @@ export async function importMasters(
       if (report.acceptsMissing === false) throw missingDataError();
       await wait(cutOverPollMs, undefined, { signal });
     }
+    await options.checkCluster?.();
   });
   await Promise.all(
     masters.map((master) =>
@@ -52,10 +55,18 @@ export async function importMasters(
   // The last writes before the pause can have made a key too long.
   if (cutOver.hasPaused && report.needsAcceptance) failure.abort(missingDataError());
   if (!signal.aborted) {
-    await requireSameOwners(masters, options).catch((error: unknown) => failure.abort(error));
+    await requireSameOwners(masters, options)
+      .then(options.checkCluster)
+      .catch((error: unknown) => failure.abort(error));
   }
-  await cutOver.end(!signal.aborted, options.timeoutMs);
-  signal.throwIfAborted();
+  const hasTakenOver = !signal.aborted;
+  const unconfirmed = await cutOver.end(hasTakenOver, options.timeoutMs);
+  if (hasTakenOver) return;
+  if (unconfirmed.length === 0) throw signal.reason;
+  throw new RdbError(
+    'UNAVAILABLE',
+    `writes can still be paused at ${unconfirmed.join(', ')}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
+  );
 }
 
 const missingDataError = (): RdbError =>
@@ -85,8 +96,12 @@ async function requireSameOwners(
 
 async function importMaster(master: RedisAddress, options: FollowOptions): Promise<void> {
   const link = await ReplicationLink.open(master, options).catch((error: unknown) => {
-    if (error instanceof ReplyError) return undefined;
-    throw error;
+    if (!(error instanceof ReplyError)) throw error;
+    // Such a server accepts replicas later, and a scan would miss its further writes.
+    if (/^(BUSY|LOADING|NOMASTERLINK|MASTERDOWN)\b/.test(error.message)) {
+      throw refusalOf(`${master.host}:${master.port}`, error);
+    }
+    return undefined;
   });
   try {
     if (link !== undefined) return await followServer(master, link, options);

@@ -55,6 +55,8 @@ export const offsetPollMs = 500;
 export const lagBytesMax = 1024 * 1024;
 /** Time without writes at the source from the take-over on. Meanwhile, all clients must change. */
 export const pauseMs = 600_000;
+/** Time for attempts to end this pause. Longer: Kubernetes kills the pod of a deleted import before its message. */
+export const endPauseMs = 15_000;
 /** Keys that are compared in each database. */
 export const samplesPerDatabase = 200;
 /** They come from so many random positions of SCAN. */
@@ -72,6 +74,10 @@ export const rememberedKeysMax = 100_000;
 
 /** How often an import looks for the first node of a cluster that has just started. */
 export const nodesPollMs = 50;
+
+/** Time until the leaders of all shards must answer, and between two questions. It covers several failovers. */
+export const leadersWaitMs = 60_000;
+export const leadersPollMs = 200;
 
 /** A silent connection to the page of the progress is closed after this time. The operator asks at once. */
 export const progressConnectionMs = 5_000;

@@ -25,6 +25,8 @@ export interface FakeSourceOptions {
   readonly breakCopyAfter?: number;
   /** It behaves like a hosted service. */
   readonly refusesReplicas?: true;
+  /** Closes the next connection after its first command, and only then sends the copy. That imitates `timeout`. */
+  readonly closesIdle?: true;
   /** The server's certificate with its key. */
   readonly tls?: TlsOptions;
 }
@@ -103,6 +105,12 @@ export class FakeSource implements AsyncDisposable {
     // Empty lines keep the connection open until the file is ready.
     socket.write(`\n\n+FULLRESYNC ${history} ${firstOffset}\r\n\n`);
     const copy = Buffer.concat([Buffer.from(`$EOF:${endMark}\r\n`), file, Buffer.from(endMark)]);
+    if (this.#options.closesIdle) {
+      socket.cork();
+      this.#server.once('connection', (idle: Socket) => {
+        idle.once('data', () => idle.end(() => socket.uncork()));
+      });
+    }
     socket.write(copy.subarray(0, breakCopyAfter));
     if (breakCopyAfter !== undefined) {
       socket.end();

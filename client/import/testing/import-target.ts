@@ -28,7 +28,7 @@ export class ImportTarget implements AsyncDisposable {
   /** Runs a command line. `input`: chunks of standard input. */
   async rdb(
     args: readonly string[],
-    input: readonly Uint8Array[] = [],
+    input: Iterable<Uint8Array> | AsyncIterable<Uint8Array> = [],
     variables: Readonly<Record<string, string>> = {},
   ): Promise<{ readonly code: number; readonly out: string; readonly err: string }> {
     const out: string[] = [];
