@@ -96,12 +96,15 @@ for (const usesTls of process.platform === 'linux' ? [false, true] : []) {
       it(`keeps its limit and serves others, if they ${title}`, async () => {
         const address = { host: localhost, port: cluster.ports[0]?.[name] ?? 0 };
         const kernel = observeKernelQueues([address.port]);
-        const peak = { sockets: 0, total: 0 };
-        for (let client = 1; client <= clients; client++) {
+        const openSocket = async (): Promise<Socket> => {
           const socket = usesTls ? connectTls({ ...address, ...tls }) : connect(address);
           sockets.push(socket.on('error', () => undefined));
           await once(socket, usesTls ? 'secureConnect' : 'connect');
-          sendRequests(socket);
+          return socket;
+        };
+        const peak = { sockets: 0, total: 0 };
+        for (let client = 1; client <= clients; client++) {
+          sendRequests(await openSocket());
           // Without this pace, the node's own bounds would refuse most requests.
           await wait(5);
           if (client % 10 > 0) continue;
@@ -113,6 +116,12 @@ for (const usesTls of process.platform === 'linux' ? [false, true] : []) {
         }
         expect(peak.sockets).to.be.above(8 * 2 ** 20);
         expect(peak.total).to.be.below(memoryLimitBytes);
+        if (name === 'grpc') return;
+        // The node ends this connection before its client reads.
+        const late = (await openSocket()).end('GET k\r\n');
+        await reader.get('k');
+        await reader.ping();
+        expect(Buffer.concat(await late.toArray()).length).to.be.above(value.length);
       });
     }
   });

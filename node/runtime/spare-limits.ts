@@ -33,7 +33,7 @@ export const socketMemoryLimits = {
   roomShare: 1 / 2,
   /** The smallest room, which fits into the reserve. Less: fifty writers of long values lose connections to a full node. */
   roomBytesMin: 64 * mebibyte,
-  /** Above this share of the room, closed connections lose their unsent replies. More: nothing can free that memory later. */
+  /** Above this share of the room, connections end with a reset. More: closed sockets keep memory that nothing can free. */
   resetShare: 1 / 4,
   /** Sockets that the node can't close count up to this share. More: they let the node disconnect every other client. */
   ownerlessShare: 1 / 2,

@@ -25,6 +25,10 @@ export const limits = {
   chunkObjectBytes: 400,
   /** Shorter chunks are merged while they wait. Longer: more copies. Shorter: more memory for their objects. */
   shortChunkBytes: 8 * 1024,
+  /** While the memory of sockets is short, a client gets this time for its last replies. Slow readers have the same. */
+  lingeringSocketMs: 30_000,
+  /** Such sockets of a thread. More: their objects and file descriptors exceed the budget for connections. */
+  lingeringSocketsMax: 512,
   /** Silence before the kernel probes a connection that isn't read. Shorter: brief network faults end it. */
   probedKeepAliveSeconds: 30,
   /** Time for a client to begin with TLS and to complete the handshake. Longer: strangers use more memory. */
