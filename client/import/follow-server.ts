@@ -110,7 +110,7 @@ async function measureLag(
   { progress, signal }: { readonly progress: SourceProgress; readonly signal: AbortSignal },
 ): Promise<void> {
   for (;;) {
-    const offset = await readOffset(source, signal);
+    const offset = await readOffset(source, { signal });
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
     await wait(offsetPollMs, undefined, { signal });
@@ -165,8 +165,8 @@ async function takeOver(options: TakeOver): Promise<void> {
 
 /** Waits until the cluster has all writes that the source has now. */
 async function awaitWrites({ source, stream, signal }: TakeOver): Promise<void> {
-  const last = offsetIn(await source.call('INFO', 'replication'));
   const untilMs = Date.now() + pauseMs / 2;
+  const last = await readOffset(source, { signal, untilMs });
   while (stream.applied < last) {
     if (Date.now() > untilMs) {
       throw new RdbError('DEADLINE_EXCEEDED', `the last writes of ${source.name} don't arrive`);
@@ -176,12 +176,19 @@ async function awaitWrites({ source, stream, signal }: TakeOver): Promise<void> 
 }
 
 /** Waits while the source runs a long script. */
-async function readOffset(source: RedisConnection, signal: AbortSignal): Promise<number> {
+async function readOffset(
+  source: RedisConnection,
+  {
+    signal,
+    untilMs = Number.POSITIVE_INFINITY,
+  }: { readonly signal: AbortSignal; readonly untilMs?: number },
+): Promise<number> {
   for (;;) {
     try {
       return offsetIn(await source.call('INFO', 'replication'));
     } catch (error) {
-      if (!(error instanceof ReplyError) || !error.message.startsWith('BUSY')) throw error;
+      const isBusy = error instanceof ReplyError && error.message.startsWith('BUSY');
+      if (!isBusy || Date.now() > untilMs) throw error;
       await wait(offsetPollMs, undefined, { signal });
     }
   }

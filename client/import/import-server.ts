@@ -59,14 +59,22 @@ export async function importMasters(
       .then(options.checkCluster)
       .catch((error: unknown) => failure.abort(error));
   }
+  await endPauses(cutOver, { ...options, signal });
+}
+
+/** Renews the pauses. If the signal is aborted, it ends them instead, and rejects. */
+async function endPauses(cutOver: CutOver, { signal, timeoutMs }: ConnectOptions): Promise<void> {
   const hasTakenOver = !signal.aborted;
-  const unconfirmed = await cutOver.end(hasTakenOver, options.timeoutMs);
-  if (hasTakenOver) return;
-  if (unconfirmed.length === 0) throw signal.reason;
-  throw new RdbError(
-    'UNAVAILABLE',
-    `writes can still be paused at ${unconfirmed.join(', ')}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
-  );
+  const unconfirmed = (await cutOver.end(hasTakenOver, timeoutMs)).join(', ');
+  if (unconfirmed !== '') {
+    throw new RdbError(
+      'UNAVAILABLE',
+      hasTakenOver
+        ? `the cluster has all writes until the pause, but ${unconfirmed} can have ended that pause: check that it got no later writes, and stop it`
+        : `writes can still be paused at ${unconfirmed}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
+    );
+  }
+  if (!hasTakenOver) throw signal.reason;
 }
 
 const missingDataError = (): RdbError =>

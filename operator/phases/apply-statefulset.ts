@@ -57,7 +57,9 @@ export async function applyStatefulSet(
   // A blocked reconcile creates no StatefulSet, so the old one must stay.
   if (isBlocked(findings) || (await isRefused(context, wanted))) {
     const needsPods = Number(wanted.spec?.['replicas']) > Number(known.spec?.['replicas']);
-    return needsPods ? startPods(context, known, wanted) : undefined;
+    // Pods without their volumes would look as if they had no stored copies.
+    const lacksVolumes = !makesClaims(known) && areVolumesNeeded(context);
+    return needsPods && !lacksVolumes ? startPods(context, known, wanted) : undefined;
   }
   const { name, uid = '' } = known.metadata;
   await tools.events.record(cluster, {
