@@ -19,6 +19,26 @@ describe('the cut-over from several masters', () => {
     await cutOver.pause(address, connection);
   }
 
+  const before = 'run_id:a\r\nrole:master\r\nrdb_changes_since_last_save:5\r\n';
+  for (const [event, after, hasHeld] of [
+    ['a restart', before.replace(':a', ':b'), false],
+    ['a failover', before.replace('master', 'slave'), false],
+    ['a write', before.replace('5', '6'), false],
+    ['a snapshot', before.replace('5', '0'), true],
+  ] as const) {
+    it(`is ${hasHeld ? '' : 'not '}confirmed after ${event} during the pause`, async () => {
+      let text = before;
+      await using source = await FakeSource.start({
+        ...{ file: Buffer.alloc(0), commands: [] },
+        answer: ([name]) => (name === 'INFO' ? `$${text.length}\r\n${text}\r\n` : undefined),
+      });
+      const cutOver = new CutOver(Promise.resolve(), 1);
+      await pauseOf(cutOver, source);
+      text = after;
+      expect(await cutOver.renewPauses(timeoutMs)).to.have.length(hasHeld ? 0 : 1);
+    });
+  }
+
   for (const hasTakenOver of [true, false]) {
     const name = hasTakenOver ? 'lasts the whole time' : 'ends the pause of all if one fails';
     it(`begins when all are ready, and ${name}`, async () => {
@@ -33,9 +53,9 @@ describe('the cut-over from several masters', () => {
       expect(isEarly).to.equal(false);
       expect(one.received).to.deep.equal([]);
       await Promise.all([first, pauseOf(cutOver, other)]);
-      await cutOver.end(hasTakenOver, timeoutMs);
-      const pause = 'CLIENT PAUSE 600000 WRITE';
-      const received = [pause, hasTakenOver ? pause : 'CLIENT UNPAUSE'];
+      await (hasTakenOver ? cutOver.renewPauses(timeoutMs) : cutOver.endPauses(timeoutMs));
+      const pause = ['CLIENT PAUSE 600000 WRITE', 'INFO'];
+      const received = [pause, hasTakenOver ? pause : 'CLIENT UNPAUSE'].flat();
       expect([one.received, other.received]).to.deep.equal([received, received]);
     });
   }

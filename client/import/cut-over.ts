@@ -5,7 +5,6 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { createDeferred } from '../deferred.ts';
-import type { Words } from '../redis/command-buffer.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
 import { connectSource } from './connect-source.ts';
@@ -17,8 +16,8 @@ export class CutOver {
   readonly #waitForPermit: () => Promise<void>;
   #permit: Promise<void> | undefined;
   #others: number;
-  /** Masters that may accept no writes. */
-  readonly #paused = new Set<RedisAddress>();
+  /** Masters that may accept no writes. Undefined: the pause is not confirmed. */
+  readonly #paused = new Map<RedisAddress, Pause | undefined>();
 
   /** `isWanted` resolves when the user wants the cluster to take over. Then `waitForPermit` is called once for all masters. */
   constructor(isWanted: Promise<void>, masters: number, waitForPermit = async () => {}) {
@@ -47,47 +46,75 @@ export class CutOver {
 
   /** Pauses writes at a master. Rejects with ReplyError if it can't do this. */
   async pause(address: RedisAddress, source: RedisConnection): Promise<void> {
-    this.#paused.add(address);
+    const untilMs = Date.now() + pauseMs;
+    this.#paused.set(address, undefined);
     await source.call('CLIENT', 'PAUSE', pauseMs, 'WRITE').catch((error: unknown) => {
       // After other errors, the pause can have begun.
       if (error instanceof ReplyError) this.#paused.delete(address);
       throw error;
     });
+    this.#paused.set(address, { ...(await readMaster(source)), untilMs });
   }
 
   /**
-   * Called when the work for all masters has ended. If the cluster has taken over, their pauses begin
-   * again, so that clients have the whole time to change. If not, the pauses end.
-   * Returns the names of the masters that have not confirmed this.
+   * Begins all pauses again, so that clients have the whole time to change. Returns the names of the masters
+   * that can have accepted writes since their first pause.
    */
-  async end(hasTakenOver: boolean, timeoutMs: number): Promise<string[]> {
-    const command = ['CLIENT', ...(hasTakenOver ? ['PAUSE', pauseMs, 'WRITE'] : ['UNPAUSE'])];
-    const masters = [...this.#paused];
-    const confirmed = await Promise.all(
-      masters.map((one) => repeatCommand(one, command, timeoutMs)),
-    );
-    return masters
-      .filter((_, index) => !confirmed[index])
-      .map(({ host, port }) => `${host}:${port}`);
+  async renewPauses(timeoutMs: number): Promise<string[]> {
+    return await this.#askMasters(timeoutMs, async (source, pause) => {
+      await source.call('CLIENT', 'PAUSE', pauseMs, 'WRITE');
+      const { identity, changes } = await readMaster(source);
+      return identity === pause?.identity && changes <= pause.changes && Date.now() < pause.untilMs;
+    });
+  }
+
+  /** Returns the names of the masters that can still be paused. */
+  async endPauses(timeoutMs: number): Promise<string[]> {
+    return await this.#askMasters(timeoutMs, async (source) => {
+      await source.call('CLIENT', 'UNPAUSE');
+      return true;
+    });
+  }
+
+  /** Repeats `ask` after errors. Returns the names of the masters for which it has not returned true. */
+  async #askMasters(
+    timeoutMs: number,
+    ask: (source: RedisConnection, pause: Pause | undefined) => Promise<boolean>,
+  ): Promise<string[]> {
+    // The user may have interrupted the import, but not this.
+    const signal = AbortSignal.timeout(endPauseMs);
+    const failures = [...this.#paused].map(async ([address, pause]) => {
+      while (!signal.aborted) {
+        try {
+          await using source = await connectSource(address, { timeoutMs, signal });
+          if (await ask(source, pause)) return [];
+          break;
+        } catch {
+          await wait(reconnectMs);
+        }
+      }
+      return [`${address.host}:${address.port}`];
+    });
+    return (await Promise.all(failures)).flat();
   }
 }
 
-/** Returns false if the master has not accepted the command in time. */
-async function repeatCommand(
-  address: RedisAddress,
-  command: Words,
-  timeoutMs: number,
-): Promise<boolean> {
-  // The user may have interrupted the import, but not this.
-  const signal = AbortSignal.timeout(endPauseMs);
-  while (!signal.aborted) {
-    try {
-      await using source = await connectSource(address, { timeoutMs, signal });
-      await source.call(...command);
-      return true;
-    } catch {
-      await wait(reconnectMs);
-    }
-  }
-  return false;
+/** The replication offset can't show writes, because it also grows during a pause. */
+interface MasterState {
+  /** Changes with a restart or a failover, which end a pause. */
+  readonly identity: string;
+  /** Writes since the last snapshot. */
+  readonly changes: number;
+}
+
+interface Pause extends MasterState {
+  readonly untilMs: number;
+}
+
+async function readMaster(source: RedisConnection): Promise<MasterState> {
+  const info = String(await source.call('INFO'));
+  return {
+    identity: String(info.match(/^(run_id|role):.*/gm)),
+    changes: Number(/^rdb_changes_since_last_save:(\d+)/m.exec(info)?.[1] ?? 0),
+  };
 }

@@ -59,23 +59,24 @@ export async function importMasters(
       .then(options.checkCluster)
       .catch((error: unknown) => failure.abort(error));
   }
-  await endPauses(cutOver, { ...options, signal });
+  if (!signal.aborted) {
+    const writable = await cutOver.renewPauses(options.timeoutMs);
+    if (writable.length === 0) return;
+    failure.abort(brokenPauseError(writable));
+  }
+  const paused = await cutOver.endPauses(options.timeoutMs);
+  if (paused.length === 0) throw signal.reason;
+  throw new RdbError(
+    'UNAVAILABLE',
+    `writes can still be paused at ${paused.join(', ')}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
+  );
 }
 
-/** Renews the pauses. If the signal is aborted, it ends them instead, and rejects. */
-async function endPauses(cutOver: CutOver, { signal, timeoutMs }: ConnectOptions): Promise<void> {
-  const hasTakenOver = !signal.aborted;
-  const unconfirmed = (await cutOver.end(hasTakenOver, timeoutMs)).join(', ');
-  if (unconfirmed !== '') {
-    throw new RdbError(
-      'UNAVAILABLE',
-      hasTakenOver
-        ? `the cluster has all writes until the pause, but ${unconfirmed} can have ended that pause: check that it got no later writes, and stop it`
-        : `writes can still be paused at ${unconfirmed}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
-    );
-  }
-  if (!hasTakenOver) throw signal.reason;
-}
+const brokenPauseError = (masters: readonly string[]): RdbError =>
+  new RdbError(
+    'INVALID',
+    `the pause of ${masters.join(', ')} can have ended early, so writes can be missing: import again with --flush`,
+  );
 
 const missingDataError = (): RdbError =>
   new RdbError(

@@ -32,6 +32,15 @@ describe('the parts of a value', () => {
     for (const { elements } of parts) expect(elements.length).to.be.at.most(partElementsMax);
   });
 
+  it('keep a score that is no number, so that the cluster refuses it', async () => {
+    const score = Buffer.from(Float64Array.of(Number.NaN).buffer);
+    const [part] = await partsOf(
+      5,
+      Buffer.concat([lengthOf(1), stringOf(Buffer.from('a')), score]),
+    );
+    expect(part?.elements.map(String)).to.include('NaN');
+  });
+
   it('are short, and keep the expiry of each field', async () => {
     const fields = Array.from({ length: 7 }, (_, field) => field + 1);
     const stored = fields.flatMap((field) => [

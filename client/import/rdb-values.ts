@@ -42,8 +42,7 @@ export interface RefusedValue {
 export type EmitPart = (part: ValuePart) => Promise<void> | void;
 
 function scoreText(score: number): Buffer {
-  if (Number.isFinite(score)) return Buffer.from(String(score), 'latin1');
-  return Buffer.from(score > 0 ? 'inf' : '-inf');
+  return Buffer.from(String(score).replace('Infinity', 'inf'), 'latin1');
 }
 
 /** How to read an element of a type, or several that are packed in one string. */

@@ -257,5 +257,8 @@ describe('the reason why a node is not ready', () => {
     world.offsetMs += limits.podOverdueMs;
     await world.reconcile();
     expect(world.reasonOf('Degraded')).to.equal('HostsLost');
+    world.editSpec({ threads: 2 });
+    await world.settle();
+    expect(world.condition('Progressing')?.message).to.contain('waiting for the end of demo-1');
   });
 });

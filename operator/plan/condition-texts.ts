@@ -7,7 +7,7 @@ import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
 import type { AwaitedVolumes } from './plan-recovery.ts';
-import { isReady, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
+import { isReady, isTerminating, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
 import { neededNodes } from './remaining-nodes.ts';
 import type { ShardSummary } from './shard-summary.ts';
 
@@ -187,6 +187,10 @@ export function replacementText(context: Context): string {
   const awaited = awaitedSecretsText(context);
   if (awaited !== undefined) {
     return `Nodes to replace: ${namesText(outdated)}; waiting until ${awaited}`;
+  }
+  const ending = context.observed.nodes.find(({ pod }) => pod !== undefined && isTerminating(pod));
+  if (ending !== undefined) {
+    return `Nodes to replace: ${namesText(outdated)}; waiting for the end of ${ending.name}`;
   }
   const underReplicated = replacement.kind === 'wait' ? replacement.underReplicated : [];
   const waits =
