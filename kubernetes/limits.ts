@@ -101,6 +101,11 @@ export const podPortPatience = {
 export const podPortLongBytesMin = 65_536;
 export const podPortLongAnswersMax = 8;
 
+/** Shorter pages fit into the smallest buffer of a client, so they don't stay in the kernel of the pod. */
+export const podPortUnreadBytesMin = 512;
+/** Pages of open connections. Above this, the oldest connections end. Less: a flood sooner breaks the transfers of scrapers. */
+export const podPortUnreadBytesMax = 16 * 2 ** 20;
+
 /** Bytes of the headers of a request. Scrapers send some hundred. */
 export const podPortHeaderBytesMax = 8_192;
 

@@ -134,6 +134,12 @@ describe('the HTTP port of a pod', () => {
     expect((await page.arrayBuffer()).byteLength).to.equal(large.length);
   });
 
+  it('ends a long page without a reset, which would end a port forwarding of kubectl', async () => {
+    const socket = connect({ port, host: '127.0.0.1' });
+    socket.write('GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n');
+    expect(Buffer.concat(await socket.toArray()).length).to.be.above(large.length);
+  });
+
   it('rejects bodies and methods other than GET, and reports errors', async () => {
     const url = `http://127.0.0.1:${port}`;
     expect((await fetch(url, { method: 'POST', body: 'x' })).status).to.equal(405);

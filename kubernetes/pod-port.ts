@@ -15,6 +15,7 @@ import {
   podPortPatience,
   podPortReceivedBytesMax,
 } from './limits.ts';
+import { UnreadPages } from './unread-pages.ts';
 
 export interface Page {
   readonly status: number;
@@ -43,11 +44,15 @@ export function createPodServer(
   const connections = new PodConnections();
   /** Long answers that are in flight. */
   const longAnswers = new Set<ServerResponse>();
+  const unreadPages = new UnreadPages();
   /** The TCP connections below TLS connections. */
   const below = new WeakMap<Socket, Socket>();
   const server = createServer({ maxHeaderSize: podPortHeaderBytesMax }, (request, response) => {
-    connections.hasAsked(below.get(request.socket) ?? request.socket);
-    void sendPage(pageOf, request, response, longAnswers);
+    const { socket } = request;
+    const tcp = below.get(socket) ?? socket;
+    connections.hasAsked(tcp);
+    const onSend = (bytes: number): void => unreadPages.addPage({ response, tcp }, bytes);
+    void sendPage(request, response, { pageOf, longAnswers, onSend });
   });
   // A connection that stays open for another request would only take a place.
   server.maxRequestsPerSocket = 1;
@@ -146,11 +151,16 @@ class PodConnections {
   }
 }
 
+interface Sending {
+  readonly pageOf: PageOf;
+  readonly longAnswers: Set<ServerResponse>;
+  readonly onSend: (bytes: number) => void;
+}
+
 async function sendPage(
-  pageOf: PageOf,
   request: IncomingMessage,
   response: ServerResponse,
-  longAnswers: Set<ServerResponse>,
+  { pageOf, longAnswers, onSend }: Sending,
 ): Promise<void> {
   let page = await pageFor(pageOf, request);
   // The 'close' event has already happened, and nobody reads the answer.
@@ -164,6 +174,7 @@ async function sendPage(
     }
   }
   const { status, body, contentType = 'text/plain', headers } = page;
+  onSend(body.length);
   response.writeHead(status, {
     ...headers,
     'content-type': contentType,
