@@ -11,10 +11,18 @@ function serverWith(...fields: readonly (readonly [string, number, bigint])[]): 
     return bytes;
   });
   const footer = Buffer.from(`\x50${'\0'.repeat(9)}`);
-  const replies: Readonly<Record<string, unknown>> = {
-    ...{ INFO: 'db0:keys=1', SCAN: ['0', [Buffer.from('hash')]], PTTL: -1 },
+  return fakeServer({
     DUMP:
       fields.length > 0 ? Buffer.concat([Buffer.of(22, fields.length), ...encoded, footer]) : null,
+  });
+}
+
+function fakeServer(given: Readonly<Record<string, unknown>>): RedisConnection {
+  const replies: typeof given = {
+    INFO: 'db0:keys=1',
+    SCAN: ['0', [Buffer.from('key')]],
+    PTTL: -1,
+    ...given,
   };
   return { call: async (name: string) => replies[name] } as unknown as RedisConnection;
 }
@@ -26,6 +34,33 @@ describe('the comparison of random keys', () => {
   it('ignores expired fields, which a paused source keeps', async () => {
     expect(await compareSamples(serverWith(expired, permanent), serverWith(permanent))).to.equal(1);
     expect(await compareSamples(serverWith(expired), serverWith())).to.equal(1);
+  });
+
+  for (const [Type, command, size, Memory] of [
+    ['list', 'LLEN', 5_000_000, undefined],
+    ['zset', 'ZCARD', 5_000, 100_000],
+    ['hash', 'HLEN', 10, 10_000_000],
+    ['string', 'STRLEN', 10_000_000, undefined],
+  ] as const) {
+    it(`only compares the sizes of a long ${Type}`, async () => {
+      const serverOf = (count: number) =>
+        fakeServer({
+          TYPE: Type,
+          MEMORY: Memory,
+          [command]: count,
+          DUMP: Buffer.from('unreadable'),
+        });
+      expect(await compareSamples(serverOf(size), serverOf(size))).to.equal(1);
+      const failure = await compareSamples(serverOf(size), serverOf(size - 1)).catch(String);
+      expect(failure).to.contain('is different');
+    });
+  }
+
+  it('allows a long hash to lack fields if fields of its database can expire', async () => {
+    for (const name of ['subexpiry', 'keys_with_volatile_items']) {
+      const source = fakeServer({ INFO: `db0:keys=1,${name}=1`, TYPE: 'hash', HLEN: 5000 });
+      expect(await compareSamples(source, fakeServer({ HLEN: 4000 }))).to.equal(1);
+    }
   });
 
   it('finds differences in the other fields', async () => {

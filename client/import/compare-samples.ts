@@ -4,7 +4,14 @@ import { RdbError } from '../rdb-error.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { nameOf } from './key-names.ts';
-import { comparedLifetimeMs, databases, samplePositions, samplesPerDatabase } from './limits.ts';
+import {
+  comparedBytesMax,
+  comparedElementsMax,
+  comparedLifetimeMs,
+  databases,
+  samplePositions,
+  samplesPerDatabase,
+} from './limits.ts';
 import { decodeKey, parsePage, type SourceKey } from './source-keys.ts';
 
 const sizeCommands = {
@@ -18,7 +25,7 @@ const sizeCommands = {
 
 /**
  * Returns how many keys were equal. Rejects with INVALID if one is different. The source must not change
- * meanwhile. Long collections only need the same number of elements.
+ * meanwhile. Long values only need the same length, because their content would prolong the pause.
  */
 export async function compareSamples(
   source: RedisConnection,
@@ -27,14 +34,15 @@ export async function compareSamples(
 ): Promise<number> {
   const keyspace = String(await source.call('INFO', 'keyspace'));
   let compared = 0;
-  for (const [, digits] of keyspace.matchAll(/^db(\d+):/gm)) {
+  for (const [line, digits] of keyspace.matchAll(/^db(\d+):.*/gm)) {
     const database = Number(digits);
     if (database >= databases) continue;
+    const hasExpiringFields = /(subexpiry|volatile_items)=[1-9]/.test(line);
     await Promise.all([source, cluster].map((server) => server.call('SELECT', database)));
     await Promise.all(
       (await pickKeys(source)).map(async (key) => {
         if (isMissing(nameOf(database, key))) return;
-        if (await isEqual(key, { source, cluster, database })) compared++;
+        if (await isEqual(key, { source, cluster, database, hasExpiringFields })) compared++;
         else {
           throw new RdbError('INVALID', `the key "${key}" in database ${database} is different`);
         }
@@ -56,34 +64,58 @@ async function pickKeys(source: RedisConnection): Promise<readonly Buffer[]> {
   return [...distinct.values()].slice(0, samplesPerDatabase);
 }
 
-async function isEqual(
+interface Comparison {
+  readonly source: RedisConnection;
+  readonly cluster: RedisConnection;
+  readonly database: number;
+  /** Some hash of this database has a field with an expiry. */
+  readonly hasExpiringFields: boolean;
+}
+
+async function isEqual(key: Buffer, comparison: Comparison): Promise<boolean> {
+  const { source, cluster, hasExpiringFields } = comparison;
+  const long = await measureLongValue(source, key);
+  const lifetimeMs = await source.call('PTTL', key);
+  // It can expire in the cluster before it is read there.
+  if (lifetimeMs !== -1 && Number(lifetimeMs) < comparedLifetimeMs) return true;
+  if (long === undefined) return await hasEqualContent(key, lifetimeMs, comparison);
+  const size = Number(await cluster.call(long.command, key).catch(returnRefusal));
+  return long.command === sizeCommands.hash && hasExpiringFields
+    ? size <= long.size
+    : size === long.size;
+}
+
+/** Returns the size of a long value and the command for it. Undefined: the value is short, or has another type. */
+async function measureLongValue(source: RedisConnection, key: Buffer) {
+  const type = String(await source.call('TYPE', key)).replace('zset', 'sorted set');
+  if (!Object.hasOwn(sizeCommands, type)) return undefined;
+  const command = sizeCommands[type as keyof typeof sizeCommands];
+  const size = Number(await source.call(command, key));
+  // Some servers refuse MEMORY. Then only the size decides.
+  const isLong =
+    size > (type === 'string' ? comparedBytesMax : comparedElementsMax) ||
+    Number(await source.call('MEMORY', 'USAGE', key).catch(returnRefusal)) > comparedBytesMax;
+  return isLong ? { command, size } : undefined;
+}
+
+function returnRefusal(error: unknown): ReplyError {
+  if (error instanceof ReplyError) return error;
+  throw error;
+}
+
+async function hasEqualContent(
   key: Buffer,
-  {
-    source,
-    cluster,
-    database,
-  }: {
-    readonly source: RedisConnection;
-    readonly cluster: RedisConnection;
-    readonly database: number;
-  },
+  lifetimeMs: Reply,
+  { source, cluster, database }: Comparison,
 ): Promise<boolean> {
-  const [dumped, lifetimeMs] = await Promise.all([
-    source.call('DUMP', key),
-    source.call('PTTL', key),
-  ]);
+  const dumped = await source.call('DUMP', key);
   const expected = await decodeKey({ database, key }, dumped, lifetimeMs);
   // The key has expired, or the cluster can't store it, which the report lists.
   const [part] = expected.parts;
   if (part === undefined) return true;
-  // It can expire in the cluster before it is read there.
-  if (Number(lifetimeMs) >= 0 && Number(lifetimeMs) < comparedLifetimeMs) return true;
   const ending = findEndingFields(expected);
   if (2 * ending.size === expected.parts.flatMap(({ elements }) => elements).length) return true;
-  const found = await cluster.call('DUMP', key).catch((error: unknown) => {
-    if (error instanceof ReplyError) return error;
-    throw error;
-  });
+  const found = await cluster.call('DUMP', key).catch(returnRefusal);
   if (part.type === 'stream' || found instanceof ReplyError) {
     return await hasEqualSize(key, sizeCommands[part.type], {
       source,

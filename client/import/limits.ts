@@ -59,7 +59,10 @@ export const pauseMs = 600_000;
 export const endPauseMs = 15_000;
 /** Keys that are compared in each database. */
 export const samplesPerDatabase = 200;
-/** They come from so many random positions of SCAN. */
+/** Of larger values, only the sizes are compared. All samples are in memory at once, with about 100 bytes for each element. */
+export const comparedElementsMax = 500;
+export const comparedBytesMax = 64 * 1024;
+/** The keys come from so many random positions of SCAN. */
 export const samplePositions = 20;
 /** Keys that expire earlier are not compared. It is longer than the difference between two clocks. */
 export const comparedLifetimeMs = 10_000;

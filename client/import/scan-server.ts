@@ -26,7 +26,7 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
       const { next, keys } = parsePage(page);
       cursor = next;
       const found = await Promise.all(keys.map((key) => readKey(source, { database, key })));
-      for (const one of found) await writeKey(options, database, one);
+      for (const decode of found) await writeKey(options, database, await decode());
     } while (cursor !== '0');
   }
   await writer.settle();
@@ -35,24 +35,36 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
 
 type Place = Parameters<typeof decodeKey>[0];
 
-/** A server without `DUMP`, such as version 0.1 of r_db, can only send its strings. */
-async function readKey(source: RedisConnection, place: Place): Promise<SourceKey> {
+/**
+ * Returns a function that decodes the key, because that multiplies its memory. A server without `DUMP`, such as
+ * version 0.1 of r_db, can only send its strings.
+ */
+async function readKey(
+  source: RedisConnection,
+  place: Place,
+): Promise<() => SourceKey | Promise<SourceKey>> {
   const { key } = place;
   const read = (command: string) =>
     Promise.all([source.call(command, key), source.call('PTTL', key)]);
   try {
-    return await decodeKey(place, ...(await read('DUMP')));
+    const [dumped, lifetimeMs] = await read('DUMP');
+    const readAtMs = Date.now();
+    return () => decodeKey({ ...place, readAtMs }, dumped, lifetimeMs);
   } catch (error) {
     if (!isReply(error, 'ERR unknown command')) throw error;
   }
   try {
     const [value, lifetimeMs] = await read('GET');
-    if (!Buffer.isBuffer(value)) return { key, parts: [], refused: undefined };
+    if (!Buffer.isBuffer(value)) return () => ({ key, parts: [], refused: undefined });
     const string = { type: 'string', elements: [value], expireAtMs: expiryOf(lifetimeMs) } as const;
-    return { key, parts: [{ ...place, ...string }], refused: undefined };
+    return () => ({ key, parts: [{ ...place, ...string }], refused: undefined });
   } catch (error) {
     if (!isReply(error, 'WRONGTYPE')) throw error;
-    return { key, parts: [], refused: 'the source lacks DUMP, so only strings can be copied' };
+    return () => ({
+      key,
+      parts: [],
+      refused: 'the source lacks DUMP, so only strings can be copied',
+    });
   }
 }
 

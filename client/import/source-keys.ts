@@ -22,21 +22,21 @@ const footerBytes = 10;
 const valkeyVersion = 80;
 
 /** Returns the time of the expiry for a reply of PTTL. -2 means that the key has ended since it was read. */
-export function expiryOf(lifetimeMs: Reply): bigint | undefined {
+export function expiryOf(lifetimeMs: Reply, readAtMs = Date.now()): bigint | undefined {
   if (lifetimeMs === -1) return undefined;
-  const expireAtMs = BigInt(Date.now()) + BigInt(lifetimeMs as number | bigint);
+  const expireAtMs = BigInt(readAtMs) + BigInt(lifetimeMs as number | bigint);
   // The sum is too late by the time that the reply took.
   return expireAtMs < expireAtMsMax ? expireAtMs : expireAtMsMax;
 }
 
-/** Decodes the reply of DUMP. `lifetimeMs`: the reply of PTTL. */
+/** Decodes the reply of DUMP. `lifetimeMs`: the reply of PTTL, at `readAtMs` or now. */
 export async function decodeKey(
-  { database, key }: Pick<KeyPart, 'database' | 'key'>,
+  { database, key, readAtMs }: Pick<KeyPart, 'database' | 'key'> & { readonly readAtMs?: number },
   dumped: Reply,
   lifetimeMs: Reply,
 ): Promise<SourceKey> {
   if (!Buffer.isBuffer(dumped)) return { key, parts: [], refused: undefined };
-  const expireAtMs = expiryOf(lifetimeMs);
+  const expireAtMs = expiryOf(lifetimeMs, readAtMs);
   const version = dumped.readUInt16LE(dumped.length - footerBytes);
   const value = dumped.subarray(1, dumped.length - footerBytes);
   const parts: KeyPart[] = [];
