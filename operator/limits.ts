@@ -47,6 +47,8 @@ export const limits = {
   backupJobsKept: 3,
   /** Interval at which the status of a running import gets its progress. */
   importProgressMs: 5_000,
+  /** Silence of that pod until the status drops its last answer. Shorter: a busy pod looks dead. */
+  importSilenceMs: 20_000,
   /** Size of its answer: some numbers. */
   importProgressBytesMax: 4_096,
   /** A scheduled backup that is not complete by then causes an alert. Longer ones have twice their time. */

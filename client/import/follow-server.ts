@@ -10,7 +10,7 @@ import type { CutOver } from './cut-over.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
-import { lagBytesMax, offsetPollMs, pauseMs } from './limits.ts';
+import { lagBytesMax, offsetPollMs, pauseMs, progressMs } from './limits.ts';
 import { harmsOtherMasters } from './replicated-keys.ts';
 import type { ReplicationLink } from './replication-link.ts';
 import { offsetIn } from './source-keys.ts';
@@ -110,7 +110,10 @@ async function measureLag(
   { progress, signal }: { readonly progress: SourceProgress; readonly signal: AbortSignal },
 ): Promise<void> {
   for (;;) {
-    const offset = await readOffset(source, { signal });
+    const forgetLag = setTimeout(() => {
+      progress.lagBytes = undefined;
+    }, progressMs);
+    const offset = await readOffset(source, { signal }).finally(() => clearTimeout(forgetLag));
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
     await wait(offsetPollMs, undefined, { signal });

@@ -48,6 +48,13 @@ export const importReasons = {
       meaning: 'The source accepts no writes, and the cluster gets the last ones.',
       action: nothing,
     },
+    NoAnswer: {
+      status: false,
+      meaning:
+        'The pod of the import does not answer the operator, so the cluster can lack changes of the source.',
+      action:
+        'Check the pod and its host, and that no NetworkPolicy keeps the operator from its port 9121. Keep the clients at the source.',
+    },
     ImportFailed: {
       status: false,
       meaning:

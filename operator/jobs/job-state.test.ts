@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { readJobState, reasonIn } from './job-state.ts';
 
 const logs: readonly (readonly [what: string, log: string, reason: string | undefined])[] = [
@@ -40,4 +41,28 @@ describe('the reason why a Job has failed', () => {
     const pod = { metadata, status: { phase: 'Failed', containerStatuses } };
     expect(readJobState(job as never, [pod as never]).output).to.equal('no bucket');
   });
+});
+
+describe('a Job whose pod stays on a lost host', () => {
+  const [decided, later] = ['2026-12-24T03:00:00Z', '2026-12-25T03:00:00Z'] as const;
+  const stateOf = (status: NonNullable<KubernetesObject['status']>) =>
+    readJobState(
+      { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: 'a', namespace: 'b' }, status },
+      [],
+    );
+
+  for (const [early, final, kind] of [
+    ['SuccessCriteriaMet', 'Complete', 'complete'],
+    ['FailureTarget', 'Failed', 'failed'],
+  ] as const) {
+    it(`ends with ${early}, and keeps that time`, () => {
+      const conditions = [
+        { type: String(early), status: 'True', lastTransitionTime: String(decided) },
+      ];
+      const ended = { kind, endedMs: Date.parse(decided) };
+      expect(stateOf({ conditions })).to.include(ended);
+      conditions.push({ type: final, status: 'True', lastTransitionTime: later });
+      expect(stateOf({ conditions, completionTime: later })).to.include(ended);
+    });
+  }
 });

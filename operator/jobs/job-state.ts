@@ -18,28 +18,29 @@ export interface JobState {
   readonly pod: Pod | undefined;
 }
 
+/** Kubernetes adds `Complete` or `Failed` only when all pods have ended, and a pod on a lost host never does. */
+const outcomes = new Map<string | undefined, JobState['kind']>([
+  ['SuccessCriteriaMet', 'complete'],
+  ['Complete', 'complete'],
+  ['FailureTarget', 'failed'],
+  ['Failed', 'failed'],
+]);
+
 /** `pods`: those of all Jobs of the cluster. */
 export function readJobState(job: KubernetesObject, pods: readonly KubernetesObject[]): JobState {
   const { conditions = [], startTime, completionTime } = (job.status ?? {}) as unknown as Texts;
-  const ended = conditions.find(
-    ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
-  );
+  const ended = conditions.find(({ type, status }) => status === 'True' && outcomes.has(type));
   const own = pods.filter((pod) => controllerOf(pod)?.uid === job.metadata.uid) as readonly Pod[];
   const pod = own.toSorted((left, right) => createdMs(right) - createdMs(left))[0];
   // The cache of pods can lag behind that of Jobs, and the result is in the pod.
   const isPodLate = pod?.status?.phase === 'Running' && !isTerminating(pod);
-  const kind =
-    ended === undefined || isPodLate
-      ? 'running'
-      : ended.type === 'Complete'
-        ? 'complete'
-        : 'failed';
+  const kind = isPodLate ? 'running' : (outcomes.get(ended?.type) ?? 'running');
   const isEnded = kind !== 'running';
   return {
     job,
     kind,
     beganMs: startTime === undefined ? createdMs(job) : Date.parse(startTime),
-    endedMs: isEnded ? Date.parse(completionTime ?? ended?.lastTransitionTime ?? '') : Number.NaN,
+    endedMs: isEnded ? Date.parse(ended?.lastTransitionTime ?? completionTime ?? '') : Number.NaN,
     output: isEnded ? outputOf(pod) : undefined,
     message: ended?.message ?? '',
     pod,

@@ -139,6 +139,26 @@ describe('imports', () => {
     });
   }
 
+  it('show no old distance if their pod or their source stays silent', async () => {
+    world.create();
+    world.createImport({ server });
+    await world.settle();
+    setPodAddress();
+    for (const [silence, reason] of [
+      [undefined, 'NoAnswer'],
+      ['{"phase":"Following"}', 'Following'],
+    ]) {
+      world.importProgress = JSON.stringify({ phase: 'Following', lagBytes: 0 });
+      await world.settle();
+      expect([conditionOf()?.reason, statusOf().lagBytes]).to.deep.equal(['Following', 0]);
+      world.importProgress = silence;
+      await world.passMinutes(1);
+      world.restartOperator();
+      await world.settle();
+      expect([conditionOf()?.reason, statusOf().lagBytes]).to.deep.equal([reason, undefined]);
+    }
+  });
+
   it('show missing data, and pass its acceptance to the pod', async () => {
     world.create();
     world.createImport({ server, cutOver: true });

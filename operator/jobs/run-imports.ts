@@ -139,7 +139,7 @@ async function judgeJob(
   { source, job }: ObservedImport,
   state: JobState,
 ): Promise<JudgedImport> {
-  const { tools, findings } = context;
+  const { tools, findings, nowMs } = context;
   const judged = { ...progressOf(source), job: job?.metadata.name };
   if (state.kind === 'failed') {
     const reason = reasonIn(state.output) ?? state.message;
@@ -161,8 +161,14 @@ async function judgeJob(
   requestRecheck(findings, limits.importProgressMs);
   const address = state.pod?.status?.podIP;
   const answer = parseProgress(address && (await tools.fetchImportProgress(address)));
-  const phase = answer?.phase ?? lastPhaseOf(source);
-  return { ...judged, ...answer?.progress, imported: importCondition('Imported', phase, refusal) };
+  const isSilent = address !== undefined && answer === undefined;
+  const subject = `${source.metadata.uid} is silent`;
+  const silenceMs = nowMs - tools.history.unchangedSinceMs(subject, String(isSilent), nowMs);
+  const isLost = isSilent && silenceMs >= limits.importSilenceMs;
+  const phase = isLost ? 'NoAnswer' : (answer?.phase ?? lastPhaseOf(source));
+  // An old distance would suggest that the cluster has all changes.
+  const { lagBytes: _, ...counts } = judged;
+  return { ...counts, ...answer?.progress, imported: importCondition('Imported', phase, refusal) };
 }
 
 /** Returns why the API server refuses the order. */
@@ -187,7 +193,8 @@ async function orderCutOver(
 const phases = ['Copying', 'Following', 'DataMissing', 'TakingOver'] as const;
 
 const lastPhaseOf = ({ status }: RDbImport) =>
-  phases.find((phase) => phase === status?.conditions?.[0]?.reason) ?? 'Copying';
+  [...phases, 'NoAnswer' as const].find((phase) => phase === status?.conditions?.[0]?.reason) ??
+  'Copying';
 
 /** Reads the page or the result of the program. Other pods could answer, so it trusts no type. */
 function parseProgress(text: string | undefined) {

@@ -1,7 +1,6 @@
 /** Judges the restore with which a cluster begins. */
-import type { V1JobStatus } from '@kubernetes/client-node';
 import { type NewCondition, newCondition } from '../condition-format.ts';
-import { isRunning } from '../jobs/job-state.ts';
+import { isRunning, readJobState } from '../jobs/job-state.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -10,10 +9,10 @@ import type { Context } from '../reconcile-context.ts';
 export function judgeRestore({ findings, cluster }: Context): NewCondition[] {
   if (cluster.spec.restoreFrom === undefined) return [];
   const { restoreJob: job, restoreObstacle } = findings;
-  if (wasRestored(cluster) || hasEnded(job, 'Complete')) {
+  if (wasRestored(cluster) || hasEnded(job, 'complete')) {
     return [newCondition('Restored', 'RestoreComplete')];
   }
-  if (!hasEnded(job, 'Failed')) return [newCondition('Restored', 'Restoring', restoreObstacle)];
+  if (!hasEnded(job, 'failed')) return [newCondition('Restored', 'Restoring', restoreObstacle)];
   const text = `Job ${job?.metadata.name} has failed, and its logs have the reason, unless its pod was deleted. If it has written no key, correct the cause and delete the Job. Otherwise remove spec.restoreFrom to keep the cluster as it is, or delete the cluster, and create it again, with more nodes if memory was full`;
   return [newCondition('Restored', 'RestoreFailed', text)];
 }
@@ -31,11 +30,10 @@ export function wasRestored({ status }: RDbCluster): boolean {
  */
 export function lacksRestore({ cluster, findings }: Context): boolean {
   const { restoreJob: job, restorePod } = findings;
-  if (wasRestored(cluster) || hasEnded(job, 'Complete')) return false;
+  if (wasRestored(cluster) || hasEnded(job, 'complete')) return false;
   return cluster.spec.restoreFrom !== undefined || isRunning(job) || restorePod !== undefined;
 }
 
-function hasEnded(job: KubernetesObject | undefined, how: 'Complete' | 'Failed'): boolean {
-  const { conditions = [] } = (job?.status ?? {}) as V1JobStatus;
-  return conditions.some((condition) => condition.type === how && condition.status === 'True');
+function hasEnded(job: KubernetesObject | undefined, how: 'complete' | 'failed'): boolean {
+  return job !== undefined && readJobState(job, []).kind === how;
 }

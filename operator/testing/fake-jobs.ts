@@ -53,6 +53,7 @@ export class FakeJobs {
       const { waiting } = this;
       const state = waiting === undefined ? { running: {} } : { waiting };
       this.#setStatus(Pod, known, {
+        ...(known['status'] as object | undefined),
         phase: waiting === undefined ? 'Running' : 'Pending',
         containerStatuses: [{ name: 'job', state }],
       });
