@@ -7,7 +7,7 @@ import { exitAfterOutput } from './exit-after-output.ts';
 import { runCommandLine } from './run-command-line.ts';
 
 const interrupt = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => interrupt.abort(new Error('interrupted')));
 }
 // `rdb scan | head` closes the pipe early. That is no error.
@@ -15,6 +15,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') process.exit(0);
   throw error;
 });
+// An import must end the pause of its source, also if its terminal is gone.
+process.stderr.on('error', () => undefined);
 
 process.exitCode = await runCommandLine({
   program: basename(process.argv[1] ?? '').startsWith('kubectl-') ? 'kubectl rdb' : 'rdb',
