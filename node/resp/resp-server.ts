@@ -23,6 +23,7 @@ import { Dispatcher } from './dispatch.ts';
 import { InputAllowance } from './input-allowance.ts';
 import { Intake } from './intake.ts';
 import { inputLimits } from './limits.ts';
+import { MovedChannels } from './moved-channels.ts';
 import { EventTypesSharing } from './notifications/event-types-sharing.ts';
 import type { EventTypesChange } from './notifications/shared-event-types.ts';
 import { Outbox } from './outbox.ts';
@@ -62,6 +63,7 @@ export class RespServer {
   readonly #tls: TlsAcceptor | undefined;
   readonly #connections = new Map<number, RespConnection>();
   readonly #brokenWaiters = new BrokenWaiters(this.#connections);
+  readonly #movedChannels: MovedChannels;
   readonly #places: ClientPlaces;
   /** The ports `direct` and `any`, and both external ones, as far as they are open. */
   readonly #listeners: Listeners[] = [];
@@ -83,6 +85,7 @@ export class RespServer {
     this.#options = options;
     this.#services = services;
     this.#statistics = statistics;
+    this.#movedChannels = new MovedChannels(services, this.#connections);
     this.#places = new ClientPlaces(services, statistics);
     this.#times = options.times ?? serverLimits;
     const bounds = options.bounds ?? smallBounds;
@@ -421,6 +424,7 @@ export class RespServer {
     if (this.#router !== undefined) roomReserve.reviewWaiters(forwardingRoom, this.#router);
     this.#services.reads.endAbandoned();
     this.#router?.reads.endAbandoned();
+    void this.#movedChannels.endMovedSubscriptions();
     this.#scriptSharing?.share();
     void this.#eventTypesSharing?.share();
     this.#drain?.scheduleClosing();

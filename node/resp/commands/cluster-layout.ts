@@ -11,6 +11,11 @@ export interface NodeSlots {
   readonly node: TopologyNode;
   /** The ranges of slots that the node leads, in order. */
   readonly slots: readonly (readonly [first: number, last: number])[];
+  /**
+   * The node has neither slots nor a copy in sync, as after its death. Clients then skip it in commands for all masters.
+   * It must stay in the lists, because Lettuce follows no redirect to an unknown node.
+   */
+  readonly hasFailed: boolean;
 }
 
 /**
@@ -39,13 +44,15 @@ export function ledRanges(topology: Topology): LedRange[] {
   return ranges;
 }
 
-/** Returns every node with a known address once, with the slots that it leads. */
-export function nodesWithSlots(topology: Topology): NodeSlots[] {
+/** Returns every node with a known address once, with the slots that it leads. `self`: the node that answers. */
+export function nodesWithSlots(topology: Topology, self?: string): NodeSlots[] {
+  const working = new Set([self, ...topology.shards.flatMap(({ followers }) => followers)]);
   const ranges = Map.groupBy(ledRanges(topology), ({ leader }) => leader);
   return topology.nodes
     .filter((node) => node.addresses !== undefined)
     .map((node) => ({
       node,
+      hasFailed: !ranges.has(node) && !working.has(node.name),
       slots: (ranges.get(node) ?? []).map(({ firstSlot, lastSlot }) => [firstSlot, lastSlot]),
     }));
 }
@@ -63,11 +70,11 @@ export function slotsLed(topology: Topology): number {
 export function describeNode(
   node: TopologyNode,
   slots: readonly (readonly [number, number])[],
-  options: { readonly self: boolean; readonly epoch: number },
+  options: { readonly self: boolean; readonly epoch: number; readonly hasFailed?: boolean },
 ): string {
   const { resp, peer } = node.addresses ?? {};
   const host = resp?.host ?? '';
-  const flags = options.self ? 'myself,master' : 'master';
+  const flags = `${options.self ? 'myself,' : ''}master${options.hasFailed ? ',fail' : ''}`;
   const ranges = slots.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`));
   const fields = [
     node.id,
@@ -77,7 +84,7 @@ export function describeNode(
     '0',
     '0',
     String(options.epoch),
-    node.incarnation === undefined ? 'disconnected' : 'connected',
+    options.hasFailed || node.incarnation === undefined ? 'disconnected' : 'connected',
     ...ranges,
   ];
   return fields.join(' ');

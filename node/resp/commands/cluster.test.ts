@@ -91,6 +91,25 @@ describe('CLUSTER', () => {
       ]);
     }));
 
+  it('marks a node as failed if no shard has it in sync, so that clients send it no KEYS', () =>
+    withClient(async (client, { topology, port }) => {
+      const whole = topologyOfThree(port);
+      const shards = whole.shards.map((shard) => ({ ...shard, followers: [] }));
+      topology.set({ ...whole, shards });
+      const lines = String(await runCommand(client, 'CLUSTER', 'NODES'))
+        .trim()
+        .split('\n');
+      expect(lines.map((line) => /master,fail .* disconnected$/.test(line))).to.deep.equal([
+        false,
+        false,
+        true,
+      ]);
+      const health = String(await runCommand(client, 'CLUSTER', 'SHARDS')).match(
+        /(?<=health,)\w+/g,
+      );
+      expect(health).to.deep.equal(['online', 'online', 'fail']);
+    }));
+
   it('reports shards without a leader, but never lists only a part of the slots', () =>
     withClient(async (client, { topology, port }) => {
       const whole = ownTopology(4, { host: '127.0.0.1', port }, 2);

@@ -43,9 +43,9 @@ const shards: Subcommand = {
   run: (call) => {
     offerRouting(call, (topology) => {
       // Redis calls a master with all its slots a shard. A master without slots is listed too.
-      const groups = nodesWithSlots(topology);
+      const groups = nodesWithSlots(topology, call.services.identity.node);
       call.reply.array(groups.length);
-      for (const { node, slots: led } of groups) {
+      for (const { node, slots: led, hasFailed } of groups) {
         call.reply.map(2);
         call.reply.bulk('slots');
         call.reply.array(led.length * 2);
@@ -54,13 +54,13 @@ const shards: Subcommand = {
         }
         call.reply.bulk('nodes');
         call.reply.array(1);
-        writeMaster(call.reply, node);
+        writeMaster(call.reply, node, hasFailed);
       }
     });
   },
 };
 
-function writeMaster(reply: Reply, node: TopologyNode): void {
+function writeMaster(reply: Reply, node: TopologyNode, hasFailed: boolean): void {
   const host = node.addresses?.resp.host ?? '';
   reply.map(7);
   reply.bulk('id');
@@ -76,7 +76,7 @@ function writeMaster(reply: Reply, node: TopologyNode): void {
   reply.bulk('replication-offset');
   reply.integer(0);
   reply.bulk('health');
-  reply.bulk(node.incarnation === undefined ? 'fail' : 'online');
+  reply.bulk(hasFailed || node.incarnation === undefined ? 'fail' : 'online');
 }
 
 const nodes: Subcommand = {
@@ -89,9 +89,11 @@ const nodes: Subcommand = {
   ],
   run: (call) => {
     offerRouting(call, (topology) => {
-      const lines = nodesWithSlots(topology).map(({ node, slots: led }) =>
+      const self = call.services.identity.node;
+      const lines = nodesWithSlots(topology, self).map(({ node, slots: led, hasFailed }) =>
         describeNode(node, led, {
-          self: node.name === call.services.identity.node,
+          self: node.name === self,
+          hasFailed,
           epoch: epochOf(topology, node.name),
         }),
       );

@@ -57,7 +57,7 @@ describe('the external port of one node', () => {
     'MSET a 2 b 2, MGET a b, DEL b a',
     'READONLY, GET a, SET a 2',
     'SET a 2, COPY a {a}2, MULTI, SET a 3, EXEC, WATCH a, BLPOP {a}list 0.01',
-    'EVAL return(1) 1 a, SSUBSCRIBE a',
+    'EVAL return(1) 1 a, CLIENT SETINFO LIB-NAME node-redis, SSUBSCRIBE a',
   ]) {
     it(`behaves like the port direct: ${pipeline}`, () =>
       withExternal(perNode, async (common, served) => {

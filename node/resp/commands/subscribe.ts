@@ -7,8 +7,8 @@
 import { keyToSlot } from '@r-db/proto/slots.ts';
 import { messages } from '../../engine/reply-texts.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { findLongName, inSlices } from '../pubsub/pubsub.ts';
-import type { Subscriber, SubscriptionKind } from '../pubsub/subscriptions.ts';
+import { findLongName, inSlices, type PubSub } from '../pubsub/pubsub.ts';
+import { followsLeaders, type Subscriber, type SubscriptionKind } from '../pubsub/subscriptions.ts';
 import { Reply } from '../resp-reply.ts';
 import type { Call, ServerCommand } from './command.ts';
 
@@ -61,18 +61,34 @@ function unsubscribeCommand(name: string, kind: SubscriptionKind): ServerCommand
           call.reply.error(`ERR a name may have at most ${serverLimits.calledBytesMax} bytes`);
           return;
         }
-        const before = stateBefore(subscriber, kind, names);
-        await services.pubsub.unsubscribe(subscriber, kind, names);
-        confirm(subscriber, name, names, (one) => {
-          if (before.had.delete(one)) before.count--;
-          return before.count;
-        });
+        await endSubscriptions(services.pubsub, subscriber, { command: name, kind, names });
         if (services.time.isOver) await services.time.nextTurn();
       }
       const count = client.subscriptions?.countFor(kind) ?? 0;
       if (own?.length === 0) confirm(subscriber, name, [undefined], () => count);
     },
   };
+}
+
+interface EndingSubscriptions {
+  /** The command that the confirmations name. */
+  readonly command: string;
+  readonly kind: SubscriptionKind;
+  /** At most one slice. */
+  readonly names: readonly string[];
+}
+
+export async function endSubscriptions(
+  pubsub: PubSub,
+  subscriber: Subscriber,
+  { command, kind, names }: EndingSubscriptions,
+): Promise<void> {
+  const before = stateBefore(subscriber, kind, names);
+  await pubsub.unsubscribe(subscriber, kind, names);
+  confirm(subscriber, command, names, (one) => {
+    if (before.had.delete(one)) before.count--;
+    return before.count;
+  });
 }
 
 /** The subscriptions of a client before some of them begin or end. */
@@ -117,8 +133,8 @@ function confirm<Name extends string | undefined>(
 }
 
 /**
- * Returns an error if another node leads the slot of the channels. A message reaches all nodes, so a client of the port
- * `any` can subscribe everywhere, and nobody loses messages if the leader changes later.
+ * Returns an error if the channels have several slots, or if the client should subscribe at their leader. A message
+ * reaches all nodes, so most clients can subscribe everywhere.
  */
 async function findRedirect(call: Call): Promise<string | undefined> {
   const { connection, services } = call;
@@ -134,7 +150,8 @@ async function findRedirect(call: Call): Promise<string | undefined> {
   }
   const [slot = 0] = slots;
   const shard = engine.shardOfSlot(slot);
-  if (connection.client.readOnly || engine.serving(shard).role !== 'elsewhere') return undefined;
+  if (!followsLeaders(connection.subscriber)) return undefined;
+  if (engine.serving(shard).role !== 'elsewhere') return undefined;
   const { nodes = [], shards = [] } = topology.current() ?? {};
   const leader = shards.find((one) => one.shard === shard)?.leader;
   const address = nodes.find(({ name }) => name === leader)?.addresses?.resp;

@@ -45,3 +45,14 @@ export interface Subscriber {
    */
   push(frame: PushFrame): boolean;
 }
+
+/**
+ * Whether the client's library moves its shard subscriptions to their leader, after a redirect or `sunsubscribe`.
+ * go-redis ignores a redirect there, and ioredis 5 doesn't subscribe again.
+ */
+export function followsLeaders({ client, isDirect }: Subscriber): boolean {
+  const { libraryName, libraryVersion, readOnly } = client;
+  if (!isDirect || readOnly) return false;
+  if (libraryName.startsWith('node-redis')) return true;
+  return libraryName.startsWith('ioredis') && Number.parseInt(libraryVersion, 10) >= 6;
+}
