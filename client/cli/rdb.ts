@@ -7,7 +7,7 @@ import { exitAfterOutput } from './exit-after-output.ts';
 import { runCommandLine } from './run-command-line.ts';
 
 const interrupt = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => interrupt.abort(new Error('interrupted')));
 }
 // `rdb scan | head` closes the pipe early. That is no error.
@@ -16,6 +16,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   throw error;
 });
 // An import must end the pause of its source, also if its terminal is gone.
+process.on('SIGHUP', () => interrupt.abort(new Error('interrupted')));
 process.stderr.on('error', () => undefined);
 
 process.exitCode = await runCommandLine({

@@ -56,6 +56,12 @@ describe('the comparison of random keys', () => {
     });
   }
 
+  it('finds that a long value has lost its expiry', async () => {
+    const source = fakeServer({ TYPE: 'list', LLEN: 5000, PTTL: 60_000 });
+    const failure = await compareSamples(source, fakeServer({ LLEN: 5000 })).catch(String);
+    expect(failure).to.contain('is different');
+  });
+
   it('allows a long hash to lack fields if fields of its database can expire', async () => {
     for (const name of ['subexpiry', 'keys_with_volatile_items']) {
       const source = fakeServer({ INFO: `db0:keys=1,${name}=1`, TYPE: 'hash', HLEN: 5000 });

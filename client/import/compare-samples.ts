@@ -80,6 +80,7 @@ async function isEqual(key: Buffer, comparison: Comparison): Promise<boolean> {
   if (lifetimeMs !== -1 && Number(lifetimeMs) < comparedLifetimeMs) return true;
   if (long === undefined) return await hasEqualContent(key, lifetimeMs, comparison);
   const size = Number(await cluster.call(long.command, key).catch(returnRefusal));
+  if (size > 0 && ((await cluster.call('PTTL', key)) === -1) !== (lifetimeMs === -1)) return false;
   return long.command === sizeCommands.hash && hasExpiringFields
     ? size <= long.size
     : size === long.size;

@@ -13,11 +13,12 @@ export function summarizeProgress({ keys, sources, problems }: ImportReport) {
   const phase = phases.includes('following') ? following : 'TakingOver';
   const sum = (values: readonly number[]) => values.reduce((all, one) => all + one, 0);
   const lags = sources.flatMap(({ lagBytes }) => lagBytes ?? []);
+  const isSilent = sources.some((one) => one.phase === 'following' && one.lagBytes === undefined);
   return {
     phase: isCopying ? 'Copying' : phase,
     keys,
     missing: sum(problems.map(({ count }) => count)),
-    ...(lags.length === 0 ? {} : { lagBytes: sum(lags) }),
+    ...(lags.length === 0 || isSilent ? {} : { lagBytes: sum(lags) }),
     comparedKeys: sum(sources.map(({ comparedKeys }) => comparedKeys)),
   };
 }

@@ -2,11 +2,11 @@ import type { Services } from '../resp/resp-context.ts';
 import { ClientLog } from '../runtime/client-log.ts';
 import type { Logger } from '../runtime/log.ts';
 import type { ProcessMemory } from '../runtime/process-memory.ts';
-import { SocketMemory } from '../runtime/socket-memory.ts';
 import { socketMemoryLimits } from '../runtime/spare-limits.ts';
 import { clientSockets } from '../sockets/client-sockets.ts';
 import { observeKernelQueues } from '../sockets/kernel-queues.ts';
 import { outputMeter } from '../sockets/traffic-meters.ts';
+import { SocketMemory } from './socket-memory.ts';
 
 /** Bounds the kernel's buffers for the clients of a data thread, until the thread ends. */
 export function watchSockets(services: Services, memory: ProcessMemory, log: Logger): void {

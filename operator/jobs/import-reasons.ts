@@ -59,7 +59,8 @@ export const importReasons = {
       status: false,
       meaning:
         'The import has failed, or the cluster lacks a part of the data. The message has the reason. The source accepts writes again, after ten minutes at the latest.',
-      action: 'Correct the cause, and empty the cluster. Then create another RDbImport.',
+      action:
+        'If the pod was killed during the cut-over, send the source CLIENT UNPAUSE. Correct the cause, and empty the cluster. Then create another RDbImport.',
     },
     ClusterMissing: {
       status: false,

@@ -83,11 +83,13 @@ export async function endSubscriptions(
   subscriber: Subscriber,
   { command, kind, names }: EndingSubscriptions,
 ): Promise<void> {
-  const before = stateBefore(subscriber, kind, names);
+  const { had } = stateBefore(subscriber, kind, names);
   await pubsub.unsubscribe(subscriber, kind, names);
+  // If the node ends the subscriptions, their client can have changed others meanwhile.
+  const left = subscriber.client.subscriptions?.countFor(kind) ?? 0;
   confirm(subscriber, command, names, (one) => {
-    if (before.had.delete(one)) before.count--;
-    return before.count;
+    had.delete(one);
+    return left + had.size;
   });
 }
 

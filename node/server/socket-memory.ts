@@ -2,9 +2,10 @@
  * Keeps the kernel's buffers for clients within the memory limit (docs/adr/0024-socket-buffers-borrow-memory.md).
  * Each data thread sees the sockets of all threads. So all choose the same clients, and each disconnects its own.
  */
+
+import type { Clock } from '../runtime/clock.ts';
+import { socketMemoryLimits as limits } from '../runtime/spare-limits.ts';
 import type { KernelQueue, KernelQueues } from '../sockets/kernel-queues.ts';
-import type { Clock } from './clock.ts';
-import { socketMemoryLimits as limits } from './spare-limits.ts';
 
 export interface SocketMemoryOptions {
   readonly kernel: KernelQueues;
