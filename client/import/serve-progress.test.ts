@@ -20,6 +20,8 @@ describe('the progress of an import', () => {
     }
     const expected = { phase: 'Following', keys: 5, missing: 0, lagBytes: 7, comparedKeys: 0 };
     expect(await read()).to.deep.equal(expected);
+    report.addSource('silent:6379').phase = 'following';
+    expect(await read()).to.not.have.property('lagBytes');
   });
 
   it('is sent once for a pipeline of requests', async () => {
