@@ -46,7 +46,7 @@ async function runProgram(specifier: string, args: readonly string[]): Promise<n
   }
   const child = spawn(process.execPath, [path, ...args], { stdio: 'inherit' });
   process.on('SIGINT', () => undefined);
-  process.on('SIGTERM', () => child.kill('SIGTERM'));
+  for (const signal of ['SIGTERM', 'SIGHUP'] as const) process.on(signal, () => child.kill(signal));
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('exit', (code, signal) => resolve(code ?? (signal === 'SIGINT' ? 130 : 1)));

@@ -62,6 +62,18 @@ describe('the comparison of random keys', () => {
     expect(failure).to.contain('is different');
   });
 
+  it('finds that a long hash is missing, although fields of its database can expire', async () => {
+    const Dump = await serverWith(expired, permanent).call('DUMP');
+    const source = fakeServer({
+      INFO: 'db0:keys=1,subexpiry=1',
+      TYPE: 'hash',
+      HLEN: 5000,
+      DUMP: Dump,
+    });
+    const failure = await compareSamples(source, fakeServer({ HLEN: 0, DUMP: null })).catch(String);
+    expect(String(failure)).to.contain('is different');
+  });
+
   it('allows a long hash to lack fields if fields of its database can expire', async () => {
     for (const name of ['subexpiry', 'keys_with_volatile_items']) {
       const source = fakeServer({ INFO: `db0:keys=1,${name}=1`, TYPE: 'hash', HLEN: 5000 });

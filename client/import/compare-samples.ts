@@ -80,10 +80,12 @@ async function isEqual(key: Buffer, comparison: Comparison): Promise<boolean> {
   if (lifetimeMs !== -1 && Number(lifetimeMs) < comparedLifetimeMs) return true;
   if (long === undefined) return await hasEqualContent(key, lifetimeMs, comparison);
   const size = Number(await cluster.call(long.command, key).catch(returnRefusal));
-  if (size > 0 && ((await cluster.call('PTTL', key)) === -1) !== (lifetimeMs === -1)) return false;
-  return long.command === sizeCommands.hash && hasExpiringFields
-    ? size <= long.size
-    : size === long.size;
+  const canShrink = long.command === sizeCommands.hash && hasExpiringFields;
+  // Only the content shows whether all fields have expired.
+  if (canShrink && size === 0) return await hasEqualContent(key, lifetimeMs, comparison);
+  const isPermanent = (await cluster.call('PTTL', key)) === -1;
+  if (isPermanent !== (lifetimeMs === -1)) return false;
+  return canShrink ? size <= long.size : size === long.size;
 }
 
 /** Returns the size of a long value and the command for it. Undefined: the value is short, or has another type. */

@@ -55,7 +55,7 @@ export const offsetPollMs = 500;
 export const lagBytesMax = 1024 * 1024;
 /** Time without writes at the source from the take-over on. Meanwhile, all clients must change. */
 export const pauseMs = 600_000;
-/** Time for attempts to end this pause. Longer: Kubernetes kills the pod of a deleted import before its message. */
+/** Time for attempts to renew or end this pause. Longer: Kubernetes kills the pod of a deleted import before its message. */
 export const endPauseMs = 15_000;
 /** Keys that are compared in each database. */
 export const samplesPerDatabase = 200;

@@ -36,7 +36,7 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
 type Place = Parameters<typeof decodeKey>[0];
 
 /**
- * Returns a function that decodes the key, because that multiplies its memory. A server without `DUMP`, such as
+ * Returns a function that decodes the key later, because a decoded page can need gigabytes. A server without `DUMP`, such as
  * version 0.1 of r_db, can only send its strings.
  */
 async function readKey(

@@ -66,3 +66,26 @@ export const processLimits = {
    */
   drainShare: 0.25,
 } as const;
+
+/** The bounds of the kernel's buffers for clients (socket-memory.ts). */
+export const socketMemoryLimits = {
+  /** Their room, as a share of the free memory. More: long replies can use up the rest before the next check. */
+  roomShare: 1 / 2,
+  /** The smallest room, which fits into the reserve. Less: fifty writers of long values lose connections to a full node. */
+  roomBytesMin: 64 * mebibyte,
+  /** Above this share of the room, connections end with a reset. More: closed sockets keep memory that nothing can free. */
+  resetShare: 1 / 4,
+  /** Sockets that the node can't close count up to this share. More: they let the node disconnect every other client. */
+  ownerlessShare: 1 / 2,
+  /** The share of a full room that stays after the node has disconnected clients. More: the next scan follows at once. */
+  keptShare: 3 / 4,
+  /** Time between two looks at the host's socket memory. Longer: input and gRPC answers exceed the room by more. */
+  checkMs: 50,
+  /** Growth beyond a level that causes a scan of all sockets. Less: the traffic of other pods causes more scans. */
+  scanGrowthBytes: 4 * mebibyte,
+  /** Share of the time for scans without such growth. They notice if the sockets of other pods have shrunk. */
+  scanTimeShare: 1 / 200,
+  /** The shortest and the longest time between these scans. */
+  scanMsMin: 1000,
+  scanMsMax: 10_000,
+} as const;

@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from '../runtime/clock.ts';
-import { socketMemoryLimits as limits } from '../runtime/spare-limits.ts';
 import type { KernelQueue, KernelQueues } from '../sockets/kernel-queues.ts';
+import { socketMemoryLimits as limits } from './limits.ts';
 
 export interface SocketMemoryOptions {
   readonly kernel: KernelQueues;
@@ -34,6 +34,7 @@ export class SocketMemory {
     const { kernel, sockets, clock, freeBytes } = this.#options;
     const hostBytes = kernel.readHostBytes();
     this.#foreignBytes = Math.min(this.#foreignBytes, hostBytes);
+    // On a quiet host, this saves the measurement of the process.
     const isLittle = hostBytes <= limits.roomBytesMin * limits.resetShare;
     const spareBytes = isLittle ? 0 : freeBytes() * limits.roomShare;
     const roomBytes = Math.max(limits.roomBytesMin, spareBytes);

@@ -2,10 +2,10 @@ import type { Services } from '../resp/resp-context.ts';
 import { ClientLog } from '../runtime/client-log.ts';
 import type { Logger } from '../runtime/log.ts';
 import type { ProcessMemory } from '../runtime/process-memory.ts';
-import { socketMemoryLimits } from '../runtime/spare-limits.ts';
 import { clientSockets } from '../sockets/client-sockets.ts';
 import { observeKernelQueues } from '../sockets/kernel-queues.ts';
 import { outputMeter } from '../sockets/traffic-meters.ts';
+import { socketMemoryLimits } from './limits.ts';
 import { SocketMemory } from './socket-memory.ts';
 
 /** Bounds the kernel's buffers for the clients of a data thread, until the thread ends. */

@@ -297,7 +297,7 @@ function findLoginObstacle(
 }
 
 async function deleteOldJobs(tools: Tools, jobs: readonly KubernetesObject[]): Promise<void> {
-  // Each deletion causes another reconcile. Refused ones would otherwise add up without a bound.
+  // A policy can refuse all deletions, so each reconcile tries only a few.
   const old = jobs.slice(limits.backupJobsKept).slice(0, limits.similarRefusalsMax);
   for (const job of old) await deleteJob(tools, job);
 }

@@ -13,8 +13,7 @@ import {
   type ObjectKey,
 } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import type { View } from '../object-api.ts';
-import { isApiError } from '../object-api.ts';
+import { isApiError, type View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
