@@ -41,6 +41,32 @@ describe('the reason why a Job has failed', () => {
     const pod = { metadata, status: { phase: 'Failed', containerStatuses } };
     expect(readJobState(job as never, [pod as never]).output).to.equal('no bucket');
   });
+
+  const conditions = [{ type: 'FailureTarget', status: 'True', reason: 'BackoffLimitExceeded' }];
+  const job = { metadata: { uid: 'a' }, status: { conditions } } as never;
+  const ownerReferences = [{ uid: 'a', controller: true }];
+
+  for (const [message, reason] of [
+    ['following, 0 bytes behind', 'a signal has ended its program (exit code 137)'],
+    ['rdb import: writes can still be paused', 'writes can still be paused'],
+  ]) {
+    it(`is "${reason}" after a signal`, () => {
+      const containerStatuses = [
+        { name: 'job', state: { terminated: { exitCode: 137, message } } },
+      ];
+      const pod = { metadata: { ownerReferences }, status: { phase: 'Failed', containerStatuses } };
+      expect(reasonIn(readJobState(job, [pod as never]).output)).to.equal(reason);
+    });
+  }
+
+  it('can wait for an evicted pod until its grace period ends', () => {
+    const metadata = { ownerReferences, deletionTimestamp: new Date(30_000).toISOString() };
+    const pods = [{ metadata, status: { phase: 'Running' } } as never];
+    expect(readJobState(job, pods, 29_000).kind).to.equal('running');
+    const failed = { kind: 'failed', message: 'its pod was deleted or evicted' };
+    expect(readJobState(job, pods, 30_000)).to.include(failed);
+    expect(readJobState(job, [])).to.include(failed);
+  });
 });
 
 describe('a Job whose pod stays on a lost host', () => {

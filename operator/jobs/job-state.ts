@@ -26,23 +26,30 @@ const outcomes = new Map<string | undefined, JobState['kind']>([
   ['Failed', 'failed'],
 ]);
 
-/** `pods`: those of all Jobs of the cluster. */
-export function readJobState(job: KubernetesObject, pods: readonly KubernetesObject[]): JobState {
+/** `pods`: those of all Jobs of the cluster. With `nowMs`, a deleted pod counts as running until its grace period ends. */
+export function readJobState(
+  job: KubernetesObject,
+  pods: readonly KubernetesObject[],
+  nowMs = Number.POSITIVE_INFINITY,
+): JobState {
   const { conditions = [], startTime, completionTime } = (job.status ?? {}) as unknown as Texts;
   const ended = conditions.find(({ type, status }) => status === 'True' && outcomes.has(type));
   const own = pods.filter((pod) => controllerOf(pod)?.uid === job.metadata.uid) as readonly Pod[];
   const pod = own.toSorted((left, right) => createdMs(right) - createdMs(left))[0];
+  const isDeleted = pod === undefined || isTerminating(pod);
+  const hasGrace = nowMs < Date.parse(pod?.metadata.deletionTimestamp ?? '');
   // The cache of pods can lag behind that of Jobs, and the result is in the pod.
-  const isPodLate = pod?.status?.phase === 'Running' && !isTerminating(pod);
+  const isPodLate = pod?.status?.phase === 'Running' && (!isDeleted || hasGrace);
   const kind = isPodLate ? 'running' : (outcomes.get(ended?.type) ?? 'running');
   const isEnded = kind !== 'running';
+  const hasLostPod = isDeleted && ended?.reason === 'BackoffLimitExceeded';
   return {
     job,
     kind,
     beganMs: startTime === undefined ? createdMs(job) : Date.parse(startTime),
     endedMs: isEnded ? Date.parse(ended?.lastTransitionTime ?? completionTime ?? '') : Number.NaN,
     output: isEnded ? outputOf(pod) : undefined,
-    message: ended?.message ?? '',
+    message: hasLostPod ? 'its pod was deleted or evicted' : (ended?.message ?? ''),
     pod,
   };
 }
@@ -58,6 +65,7 @@ interface Texts {
   readonly conditions?: readonly {
     readonly type: NonNullable<V1JobStatus['conditions']>[number]['type'];
     readonly status: string;
+    readonly reason?: string;
     readonly message?: string;
     readonly lastTransitionTime?: string;
   }[];
@@ -67,11 +75,16 @@ export function createdMs({ metadata }: KubernetesObject): number {
   return Date.parse(metadata.creationTimestamp ?? '');
 }
 
+const signalExitCodeBase = 128;
+
 function outputOf(pod: Pod | undefined): string | undefined {
   const container = pod?.status?.containerStatuses?.find(({ name }) => name === jobContainer);
-  const { reason, message } = container?.state?.terminated ?? {};
+  const { reason, message, exitCode = 0 } = container?.state?.terminated ?? {};
   // Then the program had no time to log the reason.
-  return reason === 'OOMKilled' ? 'its pod needs more memory (OOMKilled)' : message?.trim();
+  if (reason === 'OOMKilled') return 'its pod needs more memory (OOMKilled)';
+  // An error in the log takes precedence over this line, but a line of progress doesn't.
+  const signalLine = `a signal has ended its program (exit code ${exitCode})`;
+  return exitCode > signalExitCodeBase ? `${message ?? ''}\n${signalLine}` : message?.trim();
 }
 
 /**

@@ -44,7 +44,7 @@ interface JudgedImport extends ImportProgress {
 
 export async function runImports(context: Context, view: View): Promise<void> {
   const { tools, cluster } = context;
-  const imports = await observeImports(view, keyOf(cluster));
+  const imports = await observeImports(view, keyOf(cluster), context.nowMs);
   let busy = imports.find(({ state }) => state?.kind === 'running')?.source.metadata.name;
   for (const observed of imports) {
     const { source, state } = observed;
@@ -59,7 +59,7 @@ export async function runImports(context: Context, view: View): Promise<void> {
 
 /** Reports that a cluster is missing, and ends its Jobs. */
 export async function endImports(tools: Tools, view: View, cluster: ObjectKey): Promise<void> {
-  for (const { source, job, state } of await observeImports(view, cluster)) {
+  for (const { source, job, state } of await observeImports(view, cluster, tools.nowMs())) {
     const text = `RDbCluster ${cluster.name} does not exist in this namespace: create it, or delete this RDbImport`;
     const imported =
       source.status?.job === undefined
@@ -72,7 +72,11 @@ export async function endImports(tools: Tools, view: View, cluster: ObjectKey): 
 }
 
 /** Returns the imports that have no result yet, the oldest first. */
-async function observeImports(view: View, cluster: ObjectKey): Promise<ObservedImport[]> {
+async function observeImports(
+  view: View,
+  cluster: ObjectKey,
+  nowMs: number,
+): Promise<ObservedImport[]> {
   const imports = (await view.listOfCluster(resourceTypes.RDbImport, cluster))
     .map(asImport)
     .filter(({ metadata, status }) => metadata.deletionTimestamp === undefined && !hasEnded(status))
@@ -82,7 +86,7 @@ async function observeImports(view: View, cluster: ObjectKey): Promise<ObservedI
   const pods = await view.listOfCluster(resourceTypes.Pod, cluster);
   return imports.map((source) => {
     const job = jobs.find((one) => controllerOf(one)?.uid === source.metadata.uid);
-    return { source, job, state: job && readJobState(job, pods) };
+    return { source, job, state: job && readJobState(job, pods, nowMs) };
   });
 }
 

@@ -65,6 +65,10 @@ describe('a new cluster', () => {
     expect(world.condition('Restored')?.message).to.contain('RDbBackup nightly has no backup yet');
     const lastSuccess = { time: '2026-12-24T03:01:00Z', seconds: 60, backup: 'old-2026' };
     const { RDbBackup } = resourceTypes;
+    const nameless = { lastSuccess: { time: lastSuccess.time, seconds: 60 } };
+    world.edit(RDbBackup, 'nightly', (one) => ({ ...one, status: nameless }), 'status');
+    await world.settle();
+    expect(world.condition('Restored')?.message).to.contain('set spec.restoreFrom.backup');
     world.edit(RDbBackup, 'nightly', (one) => ({ ...one, status: { lastSuccess } }), 'status');
     await world.settle();
     const container = containerOf((world.get(Job, 'demo-restore') as unknown as V1Job).spec);

@@ -132,7 +132,10 @@ async function findSource(
     return { from: spec.to, backup: newest, encryptionKey: spec.encryptionKey };
   }
   const problem = spec === undefined ? 'does not exist' : 'has no backup yet';
-  findings.restoreObstacle = `RDbBackup ${rdbBackup} ${problem}, and the restore waits for it`;
+  findings.restoreObstacle =
+    status?.lastSuccess === undefined
+      ? `RDbBackup ${rdbBackup} ${problem}, and the restore waits for it`
+      : `RDbBackup ${rdbBackup} lacks the name of its last backup, because the pod was deleted too early: set spec.restoreFrom.backup to a name in its store`;
   return undefined;
 }
 
