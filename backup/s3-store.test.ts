@@ -23,6 +23,7 @@ interface TestServer {
 const makeServer = createRequire(import.meta.url)('@20minutes/s3rver') as new (
   options: object,
 ) => TestServer;
+type Answer = readonly [status: number, text: string, headers?: Record<string, string>];
 /** The only login of the server. */
 const login = { accessKeyId: 'S3RVER', secretAccessKey: 'S3RVER' };
 
@@ -97,10 +98,10 @@ describe('the S3 store', function () {
   });
 
   /** Starts a server whose status and text for each request come from `answerTo`. */
-  async function startStore(answerTo: (request: IncomingMessage) => readonly [number, string]) {
+  async function startStore(answerTo: (request: IncomingMessage) => Answer) {
     const fake = createServer((request, response) => {
-      const [status, text] = answerTo(request);
-      request.resume().on('end', () => response.writeHead(status).end(text));
+      const [status, text, headers] = answerTo(request);
+      request.resume().on('end', () => response.writeHead(status, headers).end(text));
     }).listen(0, '127.0.0.1');
     await once(fake, 'listening');
     const { port } = fake.address() as AddressInfo;
@@ -131,6 +132,37 @@ describe('the S3 store', function () {
     ]);
     await fake.store.write('long', chunks(s3PartBytes + 1));
     expect(answers).to.deep.equal([]);
+  });
+
+  for (const [bytes, result] of [
+    [s3PartBytes + 1, 'undefined'],
+    [5, 'NoSuchUpload'],
+  ] as const) {
+    it(`checks an object of ${bytes} bytes if the answer to the end of its upload was lost`, async () => {
+      const answers: Answer[] = [
+        [200, '<UploadId>1</UploadId>'],
+        [504, ''],
+        [404, errorOf('NoSuchUpload')],
+      ];
+      using fake = await startStore(({ method }) => {
+        if (method === 'GET') return [206, '0', { 'content-range': `bytes 0-0/${bytes}` }];
+        return (method === 'POST' && answers.shift()) || [200, ''];
+      });
+      const ended = await fake.store.write('long', chunks(s3PartBytes + 1)).catch(String);
+      expect(String(ended)).to.contain(result);
+    });
+  }
+
+  it('ends a list at an empty token, and refuses a token that repeats', async () => {
+    let token = '';
+    let requests = 0;
+    using fake = await startStore(() => [
+      ++requests < 10 ? 200 : 403,
+      `<NextContinuationToken>${token}</NextContinuationToken></ListBucketResult>`,
+    ]);
+    expect(await fake.store.list()).to.deep.equal([]);
+    token = 'same';
+    expect(await fake.store.list().catch(String)).to.contain('repeats a page');
   });
 
   it('repeats an object after a time-out, or after an error with the status 200', async () => {

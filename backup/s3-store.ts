@@ -60,6 +60,7 @@ export class S3Store implements BackupStore {
     const key = this.#keyOf(name);
     let uploadId: string | undefined;
     const parts: string[] = [];
+    let bytes = 0;
     try {
       for await (const { part, isLast } of joinParts(content)) {
         if (isLast && uploadId === undefined) {
@@ -70,8 +71,15 @@ export class S3Store implements BackupStore {
         const query = { partNumber: String(parts.length + 1), uploadId };
         const { headers } = await this.#send({ method: 'PUT', key, query, body: part });
         parts.push(headers.get('etag') ?? '');
+        bytes += part.length;
       }
-      await this.#completeUpload(key, uploadId ?? '', parts);
+      await this.#completeUpload(key, uploadId ?? '', parts).catch(async (error: unknown) => {
+        // If only the answer was lost, the store no longer knows the upload, but has its object.
+        const first = await this.#send({ method: 'GET', key, range: 'bytes=0-0' }).catch(
+          () => undefined,
+        );
+        if (first === undefined || objectBytesIn(first.headers) !== bytes) throw error;
+      });
     } catch (error) {
       // The store would keep the parts, and they cost money.
       if (uploadId !== undefined) {
@@ -89,8 +97,7 @@ export class S3Store implements BackupStore {
       const range = `bytes=${start}-${start + s3PartBytes - 1}`;
       const { headers, content } = await this.#send({ method: 'GET', key, range });
       yield content;
-      // Without this header, the content is the whole object.
-      bytes = Number(headers.get('content-range')?.split('/')[1] ?? 0);
+      bytes = objectBytesIn(headers);
     }
   }
 
@@ -107,7 +114,9 @@ export class S3Store implements BackupStore {
       const result = 'ListBucketResult';
       const text = String((await this.#send({ method: 'GET', key: '', query, result })).content);
       names.push(...textsOf(text, 'Key').map((key) => key.slice(prefix.length)));
-      [token] = textsOf(text, 'NextContinuationToken');
+      const [next] = textsOf(text, 'NextContinuationToken');
+      if (next && next === token) throw new BackupError(`${this.name} repeats a page of its list`);
+      token = next;
     } while (token);
     return names.sort();
   }
@@ -195,6 +204,10 @@ async function readAnswer(
   }
   return { status, headers, content };
 }
+
+/** Returns 0 if the answer contains the whole object instead of a range. */
+const objectBytesIn = (headers: Headers): number =>
+  Number(headers.get('content-range')?.split('/')[1] ?? 0);
 
 const isTemporary = (answer: S3Answer | Error): boolean =>
   answer instanceof Error ||
