@@ -1,7 +1,7 @@
 /** `rdb backup`: makes, lists and restores backups of a running cluster. */
 import { writeFile } from 'node:fs/promises';
 import { chooseCertificates, chooseLogin } from '@r-db/client/cli/choose-login.ts';
-import { exitAfterOutput } from '@r-db/client/cli/exit-after-output.ts';
+import { exitAfterOutput, ignoreClosedOutput } from '@r-db/client/cli/exit-after-output.ts';
 import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
@@ -25,6 +25,7 @@ const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => stop.abort(new BackupError(`ended by ${signal}`)));
 }
+ignoreClosedOutput();
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 const onProgress = logProgress((line) => process.stderr.write(`${line}\n`));
 

@@ -128,6 +128,19 @@ describe('a real cluster', function () {
     });
   });
 
+  it('keeps the exit codes of rdb if nobody reads its output', async () => {
+    for (const [args, expected] of [
+      [['get', 'missing', '--output', 'json'], exitCodes.notFound],
+      [['scan'], exitCodes.ok],
+      [['status', '--watch'], exitCodes.ok],
+    ] as const) {
+      const child = spawn(process.execPath, [cli, ...args, '--addresses', addresses.join()]);
+      child.stdout.destroy();
+      const [err, [code]] = await Promise.all([text(child.stderr), once(child, 'exit')]);
+      expect({ args, code, err }).to.deep.equal({ args, code: expected, err: '' });
+    }
+  });
+
   it('is shown by rdb status', async () => {
     const { code, out } = await execute([cli, 'status', '--output', 'json'], {
       RDB_ADDRESSES: addresses.join(),

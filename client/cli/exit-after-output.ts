@@ -9,3 +9,11 @@ export async function exitAfterOutput(): Promise<never> {
   }
   process.exit();
 }
+
+/** A reader such as `head` can close its pipe early. That must change neither the work nor the exit code. */
+export function ignoreClosedOutput(): void {
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+  });
+  process.stderr.on('error', () => undefined);
+}

@@ -135,7 +135,7 @@ export const scan: ClusterCommand = {
       } else {
         output.line(printable(keyBytes) + (value === undefined ? '' : `\t${printable(value)}`));
       }
-      if (++count === limit) break;
+      if (++count === limit || !output.hasReader) break;
       await output.waitForReader(signal);
     }
     return exitCodes.ok;

@@ -17,6 +17,7 @@ export class Output {
   readonly #stdout: Stream;
   readonly #stderr: Stream;
   #isRefreshing = false;
+  #hasReader = true;
 
   constructor({
     stdout,
@@ -29,6 +30,16 @@ export class Output {
     this.json = json;
     this.terminal = stdout.isTTY === true;
     this.#colour = colour && this.terminal && !json;
+    if (stdout instanceof Writable) {
+      stdout.once('error', () => {
+        this.#hasReader = false;
+      });
+    }
+  }
+
+  /** False after the reader has closed the pipe. Commands that only print should then end. */
+  get hasReader(): boolean {
+    return this.#hasReader;
   }
 
   line(text: string): void {
@@ -55,8 +66,10 @@ export class Output {
   /** Waits while a pipe is full. Otherwise all further output would collect in memory. */
   async waitForReader(signal: AbortSignal): Promise<void> {
     const stdout = this.#stdout;
-    if (stdout instanceof Writable && stdout.writableNeedDrain) {
-      await once(stdout, 'drain', { signal });
+    if (this.#hasReader && stdout instanceof Writable && stdout.writableNeedDrain) {
+      await once(stdout, 'drain', { signal }).catch((error: unknown) => {
+        if (this.#hasReader) throw error;
+      });
     }
   }
 

@@ -3,21 +3,16 @@
 import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { exitAfterOutput } from './exit-after-output.ts';
+import { exitAfterOutput, ignoreClosedOutput } from './exit-after-output.ts';
 import { runCommandLine } from './run-command-line.ts';
 
 const interrupt = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => interrupt.abort(new Error('interrupted')));
 }
-// `rdb scan | head` closes the pipe early. That is no error.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code === 'EPIPE') process.exit(0);
-  throw error;
-});
+ignoreClosedOutput();
 // An import must end the pause of its source, also if its terminal is gone.
 process.on('SIGHUP', () => interrupt.abort(new Error('interrupted')));
-process.stderr.on('error', () => undefined);
 
 process.exitCode = await runCommandLine({
   program: basename(process.argv[1] ?? '').startsWith('kubectl-') ? 'kubectl rdb' : 'rdb',

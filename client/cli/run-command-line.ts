@@ -3,6 +3,7 @@
 import type { Readable } from 'node:stream';
 import { formatAddress } from '../addresses.ts';
 import { SourceError } from '../import/connect-source.ts';
+import { PausedSourceError } from '../import/cut-over.ts';
 import { timeoutMsDefault } from '../limits.ts';
 import { chooseAccess, parseTarget } from '../login.ts';
 import manifest from '../package.json' with { type: 'json' };
@@ -193,7 +194,8 @@ function reportError(
   { program, signal, environment }: Process,
   { error, name, output }: { error: unknown; name: string; output: Output },
 ): ExitCode {
-  if (signal.aborted) return exitCodes.interrupted;
+  const isPaused = error instanceof PausedSourceError;
+  if (signal.aborted && !isPaused) return exitCodes.interrupted;
   if (error instanceof UsageError) {
     output.error(`${program} ${name}: ${error.message}`);
     output.error(`"${program} ${name} --help" lists arguments and options.`);
@@ -201,7 +203,7 @@ function reportError(
   }
   if (!(error instanceof RdbError)) throw error;
   output.error(`${program} ${name}: ${error.message}`);
-  if (error instanceof SourceError) return exitCodeOf(error);
+  if (error instanceof SourceError || isPaused) return exitCodeOf(error);
   if (error.reason === 'UNAUTHENTICATED') {
     output.error('Set RDB_PASSWORD, and RDB_USER for another user than "default".');
   }

@@ -34,7 +34,7 @@ export const status: ClusterCommand = {
       show(output, current);
       return code;
     }
-    while (!signal.aborted) {
+    while (!signal.aborted && output.hasReader) {
       output.refresh(() => show(output, current));
       const before = { timeMs: current.timeMs, copies: current.copies };
       await sleep(statusRefreshMs, undefined, { signal }).catch(() => undefined);

@@ -33,7 +33,11 @@ describe('the comparison of random keys', () => {
 
   it('ignores expired fields, which a paused source keeps', async () => {
     expect(await compareSamples(serverWith(expired, permanent), serverWith(permanent))).to.equal(1);
-    expect(await compareSamples(serverWith(expired), serverWith())).to.equal(1);
+    expect(await compareSamples(serverWith(expired), serverWith())).to.equal(0);
+  });
+
+  it('does not count keys that expire too soon for it', async () => {
+    expect(await compareSamples(fakeServer({ PTTL: 100 }), fakeServer({}))).to.equal(0);
   });
 
   for (const [Type, command, size, Memory] of [

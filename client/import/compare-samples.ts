@@ -42,8 +42,9 @@ export async function compareSamples(
     await Promise.all(
       (await pickKeys(source)).map(async (key) => {
         if (isMissing(nameOf(database, key))) return;
-        if (await isEqual(key, { source, cluster, database, hasExpiringFields })) compared++;
-        else {
+        const result = await isEqual(key, { source, cluster, database, hasExpiringFields });
+        if (result === true) compared++;
+        if (result === false) {
           throw new RdbError('INVALID', `the key "${key}" in database ${database} is different`);
         }
       }),
@@ -72,12 +73,12 @@ interface Comparison {
   readonly hasExpiringFields: boolean;
 }
 
-async function isEqual(key: Buffer, comparison: Comparison): Promise<boolean> {
+async function isEqual(key: Buffer, comparison: Comparison): Promise<boolean | 'skipped'> {
   const { source, cluster, hasExpiringFields } = comparison;
   const long = await measureLongValue(source, key);
   const lifetimeMs = await source.call('PTTL', key);
   // It can expire in the cluster before it is read there.
-  if (lifetimeMs !== -1 && Number(lifetimeMs) < comparedLifetimeMs) return true;
+  if (lifetimeMs !== -1 && Number(lifetimeMs) < comparedLifetimeMs) return 'skipped';
   if (long === undefined) return await hasEqualContent(key, lifetimeMs, comparison);
   const size = Number(await cluster.call(long.command, key).catch(returnRefusal));
   const canShrink = long.command === sizeCommands.hash && hasExpiringFields;
@@ -110,14 +111,15 @@ async function hasEqualContent(
   key: Buffer,
   lifetimeMs: Reply,
   { source, cluster, database }: Comparison,
-): Promise<boolean> {
+): Promise<boolean | 'skipped'> {
   const dumped = await source.call('DUMP', key);
   const expected = await decodeKey({ database, key }, dumped, lifetimeMs);
   // The key has expired, or the cluster can't store it, which the report lists.
   const [part] = expected.parts;
-  if (part === undefined) return true;
+  if (part === undefined) return 'skipped';
   const ending = findEndingFields(expected);
-  if (2 * ending.size === expected.parts.flatMap(({ elements }) => elements).length) return true;
+  const { length } = expected.parts.flatMap(({ elements }) => elements);
+  if (ending.size > 0 && 2 * ending.size === length) return 'skipped';
   const found = await cluster.call('DUMP', key).catch(returnRefusal);
   if (part.type === 'stream' || found instanceof ReplyError) {
     return await hasEqualSize(key, sizeCommands[part.type], {

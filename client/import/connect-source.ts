@@ -20,7 +20,7 @@ export async function connectSource(
     options.signal.throwIfAborted();
     throw error instanceof RdbError ? new SourceError(error, address) : error;
   });
-  options.signal.addEventListener('abort', () => void source[Symbol.asyncDispose]());
+  source.closeOnAbort(options.signal);
   return source;
 }
 

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { RedisConnection } from '../redis/redis-connection.ts';
 import { CutOver } from './cut-over.ts';
+import { pauseMs } from './limits.ts';
 import { FakeSource } from './testing/fake-source.ts';
 
 const timeoutMs = 10_000;
@@ -38,6 +39,19 @@ describe('the cut-over from several masters', () => {
       expect(await cutOver.renewPauses(timeoutMs)).to.have.length(hasHeld ? 0 : 1);
     });
   }
+
+  it('is not confirmed after the pause has run out', async () => {
+    await using source = await startSource();
+    const cutOver = new CutOver(Promise.resolve(), 1);
+    await pauseOf(cutOver, source);
+    const { now } = Date;
+    Date.now = () => now() + pauseMs;
+    try {
+      expect(await cutOver.renewPauses(timeoutMs)).to.have.length(1);
+    } finally {
+      Date.now = now;
+    }
+  });
 
   for (const hasTakenOver of [true, false]) {
     const name = hasTakenOver ? 'lasts the whole time' : 'ends the pause of all if one fails';

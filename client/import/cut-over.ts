@@ -5,10 +5,14 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { createDeferred } from '../deferred.ts';
+import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
 import { connectSource } from './connect-source.ts';
 import { endPauseMs, pauseMs, reconnectMs } from './limits.ts';
+
+/** A failed import could not end its pause. The user must see this, also after an interrupt. */
+export class PausedSourceError extends RdbError {}
 
 export class CutOver {
   readonly isWanted: Promise<void>;

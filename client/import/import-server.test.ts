@@ -1,4 +1,6 @@
 /** Follows a server that sends its changes, and lets a cluster of local processes take over. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -105,6 +107,39 @@ describe('rdb import of a live server', function () {
       expect(ran.err.includes('down-after-milliseconds'), reply).to.equal(warns);
       await expectChanges();
     }
+  });
+
+  for (const junk of ['<html>\r\n', '-ERR gone\r\n', '*0\r\n', '*2\r\n$3\r\nDEL\r\n$-1\r\n']) {
+    it(`fails without a pause if the source replicates ${JSON.stringify(junk)}`, async () => {
+      await using source = await FakeSource.start({
+        file,
+        commands: [],
+        junk,
+        answer: () => undefined,
+      });
+      const ran = await target.rdb(['import', source.url, ...takeOver]);
+      expect(ran.err).to.contain('has sent something other than a command');
+      expect(source.received.join()).to.not.contain('PAUSE');
+    });
+  }
+
+  it('ends the pause if its terminal hangs up', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: [] },
+      answer: ([name]) => (name === 'SCAN' ? '' : undefined),
+    });
+    const cli = join(import.meta.dirname, '../cli/rdb.ts');
+    const child = spawn(process.execPath, [cli, 'import', source.url, ...takeOver], {
+      env: { RDB_ADDRESSES: `127.0.0.1:${cluster.ports[0]?.grpc}` },
+    });
+    const ended = once(child, 'exit');
+    while (!source.received.join().includes('SCAN') && child.exitCode === null) {
+      await setTimeout(50);
+    }
+    for (const stream of [child.stdout, child.stderr]) stream.destroy();
+    child.kill('SIGHUP');
+    expect(await ended).to.deep.equal([exitCodes.interrupted, null]);
+    expect(source.received).to.include('CLIENT UNPAUSE');
   });
 
   it('continues if the source closes idle connections during the copy', async () => {

@@ -4,7 +4,7 @@ import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource, SourceError } from './connect-source.ts';
-import { CutOver } from './cut-over.ts';
+import { CutOver, PausedSourceError } from './cut-over.ts';
 import { type FollowOptions, followServer } from './follow-server.ts';
 import { cutOverPollMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
@@ -66,7 +66,7 @@ export async function importMasters(
   }
   const paused = await cutOver.endPauses(options.timeoutMs);
   if (paused.length === 0) throw signal.reason;
-  throw new RdbError(
+  throw new PausedSourceError(
     'UNAVAILABLE',
     `writes can still be paused at ${paused.join(', ')}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
   );

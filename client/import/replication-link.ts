@@ -5,7 +5,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection, ServerStream } from '../redis/redis-connection.ts';
-import { ReplyError, ReplyParser } from '../redis/reply-parser.ts';
+import { ProtocolError, ReplyError, ReplyParser } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
 import { connectSource } from './connect-source.ts';
 import { acknowledgeMs, reconnectMs, reconnectsMax } from './limits.ts';
@@ -115,9 +115,9 @@ export class ReplicationLink implements AsyncDisposable {
       parser.push(chunk);
       end += chunk.length;
       const commands: ReplicatedCommand[] = [];
-      for (let words = parser.next(); words !== undefined; words = parser.next()) {
+      for (let words = parseCommand(parser); words !== undefined; words = parseCommand(parser)) {
         this.#received = end - parser.unusedBytes;
-        commands.push({ words: words as readonly Buffer[], offset: this.#received });
+        commands.push({ words, offset: this.#received });
       }
       yield commands;
     }
@@ -162,6 +162,21 @@ export class ReplicationLink implements AsyncDisposable {
       `the connection to ${name} ended during the copy. Look for the reason in its log, such as client-output-buffer-limit; import again, with --flush`,
     );
   }
+}
+
+/** Returns undefined until the next command has arrived. Throws INVALID for other data. */
+function parseCommand(parser: ReplyParser): readonly Buffer[] | undefined {
+  try {
+    const words = parser.next();
+    if (words === undefined) return undefined;
+    if (Array.isArray(words) && words.length > 0 && words.every(Buffer.isBuffer)) return words;
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+  }
+  throw new RdbError(
+    'INVALID',
+    'the source has sent something other than a command: import again with --flush, and without a proxy',
+  );
 }
 
 const acknowledgement = (offset: number): string => {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { defaultUser } from '@r-db/proto/users.ts';
+import { listenForAbort } from '../abort-listeners.ts';
 import { createDeferred, type Deferred } from '../deferred.ts';
 import type { Access } from '../login.ts';
 import { RdbError } from '../rdb-error.ts';
@@ -157,6 +158,11 @@ export class RedisConnection implements AsyncDisposable {
         if (this.#failure === undefined) this.#socket.write(bytes);
       },
     };
+  }
+
+  closeOnAbort(signal: AbortSignal): void {
+    const removeListener = listenForAbort(signal, () => this.#socket.destroy());
+    this.#socket.once('close', removeListener);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -17,6 +17,8 @@ export interface FakeSourceOptions {
   readonly file: Buffer;
   /** The changes after the file. */
   readonly commands: readonly Words[];
+  /** Text behind the changes. */
+  readonly junk?: string;
   /** Replies to the commands that read keys. */
   readonly answer: (words: readonly string[]) => string | undefined;
   /** Closes the first connection of the replica after so many bytes of commands. */
@@ -43,7 +45,7 @@ export class FakeSource implements AsyncDisposable {
     this.#options = options;
     const buffer = new CommandBuffer();
     for (const words of options.commands) buffer.add(words);
-    this.#stream = Buffer.concat(buffer.takeAll());
+    this.#stream = Buffer.concat([...buffer.takeAll(), Buffer.from(options.junk ?? '')]);
     const accept = (socket: Socket): void => this.#accept(socket);
     const { tls } = options;
     this.#server = tls === undefined ? createServer(accept) : createTlsServer(tls, accept);
