@@ -44,7 +44,13 @@ export function ledRanges(topology: Topology): LedRange[] {
   return ranges;
 }
 
-/** Returns every node with a known address once, with the slots that it leads. `self`: the node that answers. */
+/**
+ * Returns every node with a known address once, with the slots that it leads. `self`: the node that answers.
+ *
+ * A node that only follows stays a healthy master, although Spring with Jedis then can't list keys.
+ * It can lead at any moment. Clients that remember it as a replica or as disconnected would then
+ * skip its keys without an error.
+ */
 export function nodesWithSlots(topology: Topology, self?: string): NodeSlots[] {
   const working = new Set([self, ...topology.shards.flatMap(({ followers }) => followers)]);
   const ranges = Map.groupBy(ledRanges(topology), ({ leader }) => leader);
