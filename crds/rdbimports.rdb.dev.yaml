@@ -131,7 +131,8 @@ spec:
                 acceptMissing:
                   description: >-
                     With cutOver, the cluster takes over without the data that it can't store. Otherwise the cut-over
-                    waits while data is missing. Once both are true, this can't be taken back.
+                    waits while data is missing. Once both are true, this can't be taken back. With a file, set it from
+                    the start.
                   type: boolean
             status:
               description: The progress. The operator writes it.

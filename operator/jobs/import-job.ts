@@ -32,11 +32,16 @@ export function buildImportJob(
   });
 }
 
-function programOf({ server, file }: RDbImportSpec): Omit<JobProgram, 'image'> {
+function programOf({ server, file, acceptMissing }: RDbImportSpec): Omit<JobProgram, 'image'> {
   if (file !== undefined) {
     const { claimName, path } = file;
     return {
-      args: ['rdb', 'import', `${fileDirectory}/${path}`],
+      args: [
+        'rdb',
+        'import',
+        `${fileDirectory}/${path}`,
+        ...(acceptMissing ? ['--accept-missing'] : []),
+      ],
       environment: [],
       volumes: [{ name: 'import', persistentVolumeClaim: { claimName, readOnly: true } }],
       mounts: [{ name: 'import', mountPath: fileDirectory, readOnly: true }],

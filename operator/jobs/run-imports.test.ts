@@ -82,6 +82,14 @@ describe('imports', () => {
     expect(world.eventReasons()).to.include('ImportFailed');
   });
 
+  it('of files can accept missing data', async () => {
+    world.create();
+    world.createImport({ file: { claimName: 'dumps', path: 'dump.rdb' }, acceptMissing: true });
+    await world.settle();
+    const { spec } = world.get(Job, 'takeover-import') as unknown as V1Job;
+    expect(spec?.template.spec?.containers[0]?.args).to.include('--accept-missing');
+  });
+
   it('do not keep the cluster from reporting its status if theirs is refused', async () => {
     world.api.setFault(({ resource, subresource }) =>
       resource === RDbImport && subresource === 'status' ? { code: 403 } : undefined,
