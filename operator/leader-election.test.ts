@@ -38,6 +38,16 @@ describe('leader election', () => {
     expect(leases.objects.get('rdb-operator')?.spec).to.include({ holderIdentity: 'a' });
   });
 
+  it('works with a slow API server, and ends in time with a silent one', async () => {
+    leases.setFault(() => ({ replyDelayMs: 2500 }));
+    start('a');
+    await scheduler.advance(60_000);
+    expect(calls).to.deep.equal(['a elected']);
+    leases.setFault(() => ({ lose: 'request' }));
+    await scheduler.advance(limits.electionLeaseMs);
+    expect(calls).to.deep.equal(['a elected', 'a lost']);
+  });
+
   it('elects another one if the first does not renew the Lease', async () => {
     start('a');
     await scheduler.advance(0);

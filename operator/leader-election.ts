@@ -90,8 +90,7 @@ export class Election {
   /** Returns undefined if this process now holds the Lease, or the reason why not. */
   async #acquireOrRenew(): Promise<string | undefined> {
     const { store, name, identity, scheduler, nowMs } = this.#options;
-    const deadline = { timeoutMs: limits.electionRetryMs };
-    const lease = await store.get(name, deadline);
+    const lease = await store.get(name, this.#chooseDeadline());
     const time = microTime(nowMs());
     const mine = {
       holderIdentity: identity,
@@ -100,7 +99,10 @@ export class Election {
     };
     if (lease === undefined) {
       const spec = { ...mine, acquireTime: time, leaseTransitions: 0 };
-      this.#held = await store.create({ name, labels: {}, annotations: {}, spec }, deadline);
+      this.#held = await store.create(
+        { name, labels: {}, annotations: {}, spec },
+        this.#chooseDeadline(),
+      );
       return undefined;
     }
     const holder = lease.spec.holderIdentity ?? '';
@@ -113,10 +115,17 @@ export class Election {
     const transitions = (lease.spec.leaseTransitions ?? 0) + 1;
     const taken = { ...mine, acquireTime: time, leaseTransitions: transitions };
     const spec = holder === identity ? mine : taken;
-    const outcome = await store.update(lease, { spec }, deadline);
+    const outcome = await store.update(lease, { spec }, this.#chooseDeadline());
     if (outcome.kind !== 'won') return outcome.message;
     this.#held = outcome.lease;
     return undefined;
+  }
+
+  /** A leader must notice its loss before another operator takes over, so its last requests get less time. */
+  #chooseDeadline(): { readonly timeoutMs: number } {
+    const nowMs = this.#options.scheduler.nowMs();
+    const leftMs = (this.#renewedMs ?? nowMs) + limits.electionRenewDeadlineMs - nowMs;
+    return { timeoutMs: Math.max(limits.electionRetryMs, leftMs / 2) };
   }
 
   #hasExpired(lease: Lease, holder: string, nowMs: number): boolean {
