@@ -1,5 +1,5 @@
 /** Sends one HTTP request to the API server. An error reports the known effect of the request. */
-import { type ClientRequest, type IncomingMessage, request as requestHttp } from 'node:http';
+import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { Connection } from './api-server-connection.ts';
 import { type BoundedJson, OversizedObject } from './bounded-json.ts';
@@ -64,7 +64,7 @@ export async function openStream(
   const exchange = new Exchange(connection, scheduler, request);
   try {
     const response = await exchange.receiveHeaders();
-    if (isSuccess(response)) return response;
+    if (isSuccess(response)) return removeFromPool(response);
     parseAnswer(request, response, await textOf(response));
     throw new Error('parse must throw for an unsuccessful answer');
   } catch (error) {
@@ -74,10 +74,17 @@ export async function openStream(
   }
 }
 
+/** A stream keeps its connection for minutes. Enough of them would leave none for other requests. */
+function removeFromPool(response: IncomingMessage): IncomingMessage {
+  const { socket } = response;
+  socket.emit('agentRemove');
+  return response.once('close', () => socket.destroy());
+}
+
 class Exchange {
   readonly #connection: Connection;
   readonly #request: HttpRequest;
-  #client: ClientRequest | undefined;
+  #cancelRequest: ((error: Error) => void) | undefined;
   /** Whether any part of the request may have left this process. */
   #sent = false;
   #stopped: 'Timeout' | 'Aborted' | undefined;
@@ -114,7 +121,11 @@ class Exchange {
           : { 'Content-Type': contentType, 'Content-Length': Buffer.byteLength(text) }),
       },
     });
-    this.#client = client;
+    this.#cancelRequest = (error) => {
+      client.destroy(error);
+      // A request that waits for a connection emits nothing until it gets one.
+      reject(error);
+    };
     client.on('socket', (socket) => {
       socket.setKeepAlive(true, keepAliveProbeMs);
       // Node.js holds the request back until the socket is connected, including TLS.
@@ -150,7 +161,7 @@ class Exchange {
 
   #stop(reason: 'Timeout' | 'Aborted'): void {
     this.#stopped ??= reason;
-    this.#client?.destroy(new Error(reason));
+    this.#cancelRequest?.(new Error(reason));
   }
 }
 

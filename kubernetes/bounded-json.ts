@@ -14,6 +14,8 @@ export interface ObjectBound {
   readonly bytesMax: number;
   /** Strings that an `OversizedObject` keeps in addition to its identity. */
   readonly keptFields?: readonly Path[];
+  /** Removes unused fields from each object at once, so that a long list needs less memory. */
+  trimObject?(object: object): object;
 }
 
 /** Replaces an object above its bound. It has only the kept fields, so never write it back. */
@@ -32,6 +34,7 @@ export class BoundedJson {
   readonly #bytesMax: number;
   readonly #objectPath: Path;
   readonly #keptPaths: readonly Path[];
+  readonly #trimObject: (object: object) => object;
   readonly #path: string[] = [];
   /** The text around the objects. It has `{"$":index}` in the place of each. */
   #envelope = '';
@@ -42,7 +45,11 @@ export class BoundedJson {
   #text: number[] = [];
   #keptPath: Path | undefined;
 
-  constructor(answer: keyof typeof objectPaths, { bytesMax, keptFields = [] }: ObjectBound) {
+  constructor(
+    answer: keyof typeof objectPaths,
+    { bytesMax, keptFields = [], trimObject = (object) => object }: ObjectBound,
+  ) {
+    this.#trimObject = trimObject;
     this.#bytesMax = bytesMax;
     this.#objectPath = objectPaths[answer];
     this.#keptPaths = [...identity, ...keptFields].map((path) => [...this.#objectPath, ...path]);
@@ -141,6 +148,7 @@ export class BoundedJson {
     const { parts, bytes, rest } = this.#object;
     this.#object = undefined;
     this.#envelope += `{"$":${this.#objects.length}}`;
-    this.#objects.push(bytes > this.#bytesMax ? rest : JSON.parse(Buffer.concat(parts).toString()));
+    if (bytes > this.#bytesMax) this.#objects.push(rest);
+    else this.#objects.push(this.#trimObject(JSON.parse(Buffer.concat(parts).toString())));
   }
 }

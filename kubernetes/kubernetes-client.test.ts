@@ -1,9 +1,11 @@
+import { once } from 'node:events';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { Connection } from './api-server-connection.ts';
 import { kubeconfigTextConnection } from './kubeconfig.ts';
 import { KubernetesClient, type RequestDone } from './kubernetes-client.ts';
 import { KubernetesError } from './kubernetes-error.ts';
+import { connectionsMax } from './limits.ts';
 import { type KubernetesObject, resourceTypes } from './resources.ts';
 import { FakeApi, type FakeFault } from './testing/fake-api.ts';
 
@@ -43,6 +45,28 @@ describe('KubernetesClient', () => {
     }
     throw new Error('the request succeeded');
   }
+
+  it('has connections for requests beside any number of watches', async () => {
+    const options = { resourceVersion: '0', timeoutSeconds: 60 };
+    const watches = await Promise.all(
+      Array.from({ length: 2 * connectionsMax }, () => client.openWatch(ConfigMap, {}, options)),
+    );
+    expect(await client.get(ConfigMap, place)).to.equal(undefined);
+    const closed = watches.map((watch) => once(watch.resume().socket, 'close'));
+    api.breakWatches('end');
+    await Promise.all(closed);
+  });
+
+  it('keeps the deadline of a request that waits for a connection, and never sends it', async () => {
+    const { promise: hold, resolve } = Promise.withResolvers<void>();
+    api.setFault(() => ({ hold }));
+    const held = Array.from({ length: connectionsMax }, () => client.get(ConfigMap, place));
+    const error = await failure(client.create(ConfigMap, { metadata: place }, { timeoutMs: 50 }));
+    expect(error).to.include({ reason: 'Timeout', effect: 'none' });
+    resolve();
+    await Promise.all(held);
+    expect(await client.get(ConfigMap, place)).to.equal(undefined);
+  });
 
   it('creates, reads, lists, replaces, patches and deletes', async () => {
     expect(await client.get(ConfigMap, place)).to.equal(undefined);

@@ -56,7 +56,7 @@ export const retryAfterMsMax = 30_000;
 
 /**
  * Connections of this process to the API server. Campaigns for 64 shards need a quarter of them,
- * with 16 requests in flight. Each watch needs one.
+ * with 16 requests in flight. Open watches don't count.
  */
 export const connectionsMax = 64;
 

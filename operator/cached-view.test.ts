@@ -7,11 +7,12 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { CachedView } from './cached-view.ts';
 import { FiguresCollector } from './figures-collector.ts';
+import { limits } from './limits.ts';
 import { ObjectTooLargeError } from './object-api.ts';
 import { labelCluster, ownedLabels } from './object-names.ts';
 import { World } from './testing/world.ts';
 
-const { Pod } = resourceTypes;
+const { Node, Pod } = resourceTypes;
 
 describe('the caches of the operator', () => {
   for (const resource of [Pod, resourceTypes.ConfigMap, resourceTypes.RDbBackup]) {
@@ -44,6 +45,36 @@ describe('the caches of the operator', () => {
       await once(events, 'change');
       expect(await view.listOfCluster(resource, key)).to.deep.equal([]);
     });
+  }
+
+  for (const [code, hosts] of [
+    [503, 700],
+    [403, 0],
+  ] as const) {
+    it(`begin with ${hosts} of 700 hosts after status ${code}, with many namespaces`, async () => {
+      await using world = await World.start();
+      const annotations = { padding: 'x'.repeat(12_000) };
+      for (let host = 0; host < 700; host++) {
+        world.api.objects.create(Node, undefined, {
+          metadata: { name: `host-${host}`, annotations },
+        });
+      }
+      let failures = code === 403 ? Number.POSITIVE_INFINITY : 4;
+      world.api.setFault(({ resource }) =>
+        resource === Node && failures-- > 0 ? { code } : undefined,
+      );
+      const connection = kubeconfigTextConnection(world.api.kubeconfig());
+      using _closing = { [Symbol.dispose]: () => connection.close() };
+      await using view = new CachedView({
+        client: new KubernetesClient({ connection, answerBytesMax: limits.answerBytesMax }),
+        namespaces: [...'abcdefgh'],
+        ...{ onChange: () => {}, onPod: () => {}, onError: () => {} },
+      });
+      await view.ready();
+      expect(await view.listHosts()).to.have.length(hosts);
+      const kept = await view.get(Node, { namespace: '', name: 'host-0' });
+      expect(kept?.metadata.annotations).to.equal(undefined);
+    }).timeout(30_000);
   }
 
   for (const cluster of [undefined, 'other']) {

@@ -9,7 +9,7 @@ import { KubernetesError } from '@r-db/kubernetes/kubernetes-error.ts';
 import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { labelNames, managedBy } from '@r-db/proto/leases.ts';
 import { canonicalJson, type Json } from './canonical-json.ts';
-import { type Host, isSameHost, parseHost } from './hosts.ts';
+import { type Host, isSameHost, parseHost, trimHost } from './hosts.ts';
 import { type KubernetesObject, keyText, type ObjectKey, type Pod } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { ObjectTooLargeError, type View } from './object-api.ts';
@@ -30,10 +30,11 @@ const ownedResources: readonly Resource[] = [
   resourceTypes.Job,
 ];
 
+const { Node, RDbBackup, RDbCluster, RDbImport } = resourceTypes;
 /** Types that the API server may lack, or not show to the operator. Then there are none of them. */
-const optionalResources: readonly Resource[] = [resourceTypes.RDbBackup, resourceTypes.RDbImport];
+const optionalResources: readonly Resource[] = [Node, RDbBackup, RDbImport];
 /** Objects that users create. */
-const customResources: readonly Resource[] = [resourceTypes.RDbCluster, ...optionalResources];
+const customResources: readonly Resource[] = [RDbCluster, RDbBackup, RDbImport];
 
 /** Keeps the fields that `clusterNameOf` reads, so that an object affects only its own cluster. */
 const objectBound: ObjectBound = {
@@ -43,6 +44,9 @@ const objectBound: ObjectBound = {
     ['spec', 'cluster'],
   ],
 };
+
+/** Tenants can't write Kubernetes nodes, and all clusters need them. So they can be larger. */
+const hostBound: ObjectBound = { bytesMax: limits.answerBytesMax.object, trimObject: trimHost };
 
 export interface CachedViewOptions {
   readonly client: KubernetesClient;
@@ -76,13 +80,13 @@ export class CachedView implements View, AsyncDisposable {
     for (const resource of ownedResources) {
       this.#startInformers(resource, `${labelNames.managedBy}=${managedBy}`);
     }
-    this.#startInformers(resourceTypes.Node, undefined);
+    this.#startInformers(Node, undefined);
   }
 
   /** Resolves when the required caches are filled. The first reconcile must wait for that. */
   async ready(): Promise<void> {
     await Promise.all(
-      this.#requiredResources().map((resource) => {
+      [...this.#informers.keys()].map((resource) => {
         const lists = Promise.all((this.#informers.get(resource) ?? []).map(({ ready }) => ready));
         const refusal = this.#refusals.get(resource)?.promise;
         return refusal === undefined ? lists : Promise.race([lists, refusal]);
@@ -92,22 +96,14 @@ export class CachedView implements View, AsyncDisposable {
 
   /** The plural names of the types for which `ready` waits. */
   get awaited(): readonly string[] {
-    return this.#requiredResources()
+    return [...this.#informers.keys()]
       .filter((resource) => !this.#filled.has(resource) && !this.#refused.has(resource))
       .map(({ plural }) => plural);
   }
 
-  /**
-   * All types except Kubernetes nodes. The operator may lack the permission to read those, and then only
-   * misses zones and lost hosts.
-   */
-  #requiredResources(): Resource[] {
-    return [...this.#informers.keys()].filter((resource) => resource !== resourceTypes.Node);
-  }
-
   /** Milliseconds since the last message of the API server, on the quietest required watch. */
   ageMs(): number {
-    const informers = this.#requiredResources()
+    const informers = [...this.#informers.keys()]
       .filter((resource) => !this.#refused.has(resource))
       .flatMap((resource) => this.#informers.get(resource) ?? []);
     return Math.max(...informers.map((informer) => informer.ageMs()));
@@ -115,7 +111,7 @@ export class CachedView implements View, AsyncDisposable {
 
   /** Some can be an `OversizedObject`. */
   clusters(): readonly KubernetesObject[] {
-    return (this.#informers.get(resourceTypes.RDbCluster) ?? []).flatMap((one) => one.list());
+    return (this.#informers.get(RDbCluster) ?? []).flatMap((one) => one.list());
   }
 
   async get(resource: Resource, { namespace, name }: ObjectKey) {
@@ -134,7 +130,7 @@ export class CachedView implements View, AsyncDisposable {
 
   /** Empty if the operator may not read Kubernetes nodes. */
   async listHosts(): Promise<readonly Host[]> {
-    const informers = this.#informers.get(resourceTypes.Node) ?? [];
+    const informers = this.#informers.get(Node) ?? [];
     return informers.flatMap((informer) => informer.list()).map(parseHost);
   }
 
@@ -152,8 +148,7 @@ export class CachedView implements View, AsyncDisposable {
           client,
           resource,
           selection: { namespace, labelSelector },
-          // Tenants can't write Kubernetes nodes, and all clusters need them.
-          objectBound: resource.namespaced ? objectBound : undefined,
+          objectBound: resource.namespaced ? objectBound : hostBound,
           onEvent: (event) => this.#handleEvent(resource, event),
           onError: (error) => this.#handleError(resource, error),
         }),
@@ -179,7 +174,7 @@ export class CachedView implements View, AsyncDisposable {
   #handleEvent(resource: Resource, event: InformerEvent<KubernetesObject>): void {
     const { object } = event;
     const { onChange, onPod } = this.#options;
-    if (resource === resourceTypes.Node) {
+    if (resource === Node) {
       this.#handleHostEvent(event);
       return;
     }
@@ -195,7 +190,7 @@ export class CachedView implements View, AsyncDisposable {
       onChange(formerKey);
     }
     if (key === undefined) return;
-    if (resource !== resourceTypes.RDbCluster) this.#updateIndex(resource, key, event);
+    if (resource !== RDbCluster) this.#updateIndex(resource, key, event);
     if (event.kind === 'put' && event.before !== undefined && isSame(event.before, object)) return;
     onChange(key);
   }

@@ -156,6 +156,12 @@ export const reasons = {
         'There is one copy of each shard, and a host is cordoned. Its data moves to other nodes first.',
       action: nothing,
     },
+    HostsUnknown: {
+      status: false,
+      meaning:
+        'There is one copy of each shard, and the operator can not see cordons without rbac.nodes. So no data moves, and `kubectl drain` waits.',
+      action: 'Set rbac.nodes of the chart to true, or raise replicationFactor.',
+    },
     AwaitingNodes: {
       status: false,
       meaning: 'Some nodes are not ready or not in sync, so shards can not spare another copy.',

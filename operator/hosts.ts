@@ -40,6 +40,21 @@ export function listCordonTaints({ taints }: Host): readonly Taint[] {
   return found.length > 0 ? found : [own];
 }
 
+/** Keeps the identity of a Node and the fields for `parseHost`. There can be thousands, each with a list of images. */
+export function trimHost(object: KubernetesObject): object {
+  // A watch also sends errors and bookmarks.
+  if (object.metadata?.name === undefined) return object;
+  const { name, uid, resourceVersion, labels } = object.metadata;
+  const { taints, unschedulable } = object.spec ?? {};
+  const { addresses, conditions = [] } = object.status ?? {};
+  const ready = (conditions as unknown as PodCondition[]).filter(({ type }) => type === 'Ready');
+  return {
+    metadata: { name, uid, resourceVersion, labels },
+    spec: { taints, unschedulable },
+    status: { addresses, conditions: ready },
+  };
+}
+
 export function parseHost({ metadata, spec, status }: KubernetesObject): Host {
   const conditions = (status?.['conditions'] ?? []) as unknown as readonly PodCondition[];
   const taints = (spec?.['taints'] ?? []) as unknown as readonly Taint[];

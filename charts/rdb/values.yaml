@@ -32,7 +32,8 @@ rbac:
   create: true
   # Adds RDbClusters to the cluster roles view, edit and admin.
   aggregate: true
-  # Allows the operator to read the zones of Kubernetes nodes. Without it, copies spread only over hosts.
+  # Allows the operator to read Kubernetes nodes. Without it, it sees no zones, public addresses, lost hosts or cordons.
+  # Then a drain never ends for clusters with replicationFactor 1.
   nodes: true
 
 logLevel: info

@@ -107,6 +107,14 @@ describe('nodes whose data must leave', () => {
     expect(world.reasonOf('Evictable')).to.equal('OneAtATime');
   });
 
+  it('with one copy, the status explains that drains need the permission for hosts', async () => {
+    world.kubernetes.listHosts = () => [];
+    world.create();
+    await world.settle();
+    expect(evictablePods()).to.deep.equal([]);
+    expect(world.condition('Evictable')).to.include({ status: 'False', reason: 'HostsUnknown' });
+  });
+
   it('with one copy, an empty pod does not allow the eviction of one with data', async () => {
     world.create({ shards: 12 });
     await world.settle();

@@ -216,6 +216,9 @@ export function judgeEvictable(context: Context): NewCondition {
     return newCondition('Evictable', 'MovingData', text + awaitedPodsText(context));
   }
   if (shards.length === 0) {
+    if (maxUnavailable === 0 && context.hosts.size === 0) {
+      return newCondition('Evictable', 'HostsUnknown');
+    }
     const risksData = givesUpData ?? (cluster.spec.replicationFactor === 1 && maxUnavailable > 0);
     const warning =
       'Kubernetes can evict one pod, but no other node can take its data. Without a volume, the data is lost';
