@@ -10,6 +10,7 @@ import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts
 import { ReplyError } from '../redis/reply-parser.ts';
 import { connectSource } from './connect-source.ts';
 import { endPauseMs, pauseMs, reconnectMs } from './limits.ts';
+import { retryWhileBusy } from './source-keys.ts';
 
 /** A failed import could not end its pause. The user must see this, also after an interrupt. */
 export class PausedSourceError extends RdbError {}
@@ -116,7 +117,7 @@ interface Pause extends MasterState {
 }
 
 async function readMaster(source: RedisConnection): Promise<MasterState> {
-  const info = String(await source.call('INFO'));
+  const info = String(await retryWhileBusy(() => source.call('INFO')));
   return {
     identity: String(info.match(/^(run_id|role):.*/gm)),
     changes: Number(/^rdb_changes_since_last_save:(\d+)/m.exec(info)?.[1] ?? 0),

@@ -2,7 +2,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
-import { ReplyError } from '../redis/reply-parser.ts';
+import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
 import { compareSamples } from './compare-samples.ts';
 import { connectSource } from './connect-source.ts';
@@ -10,10 +10,11 @@ import type { CutOver } from './cut-over.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
-import { lagBytesMax, offsetPollMs, pauseMs, progressMs } from './limits.ts';
+import { cutOverSilenceMs, lagBytesMax, offsetPollMs, pauseMs, progressMs } from './limits.ts';
 import { harmsOtherMasters } from './replicated-keys.ts';
 import type { ReplicationLink } from './replication-link.ts';
-import { offsetIn } from './source-keys.ts';
+import { SentinelWatch, sentinelChannel } from './sentinel-watch.ts';
+import { offsetIn, propertyIn, retryWhileBusy } from './source-keys.ts';
 import { StreamWriter } from './stream-writer.ts';
 
 export interface FollowOptions {
@@ -46,6 +47,7 @@ export async function followServer(
   report.addEvictions(await writer.evictions.countNewEvictions());
   // The source or a proxy can close a connection that is idle during the copy.
   await using source = await connectSource(address, options);
+  await requireSameHistory(source, link);
   await using cluster = await writer.connectAgain();
   const { valueBytesMax } = writer;
   const stream = new StreamWriter({ cluster, source, report, expiring, replaces, valueBytesMax });
@@ -64,6 +66,16 @@ export async function followServer(
   }
 }
 
+/** One check suffices, because this connection ends with its server. */
+async function requireSameHistory(source: RedisConnection, link: ReplicationLink): Promise<void> {
+  const history = propertyIn(await readReplication(source), 'master_replid');
+  if (history === undefined || history === link.history) return;
+  throw new RdbError(
+    'INVALID',
+    `${source.name} is no longer the server that has sent the copy: import again, with --flush`,
+  );
+}
+
 async function announceSource(
   address: RedisAddress,
   options: FollowOptions,
@@ -74,10 +86,10 @@ async function announceSource(
   return progress;
 }
 
-/** Each Sentinel subscribes to this channel. Returns false if the user can't ask for that. */
+/** Returns false if the user can't ask for that. */
 async function hasSentinels(source: RedisConnection): Promise<boolean> {
   try {
-    const reply = await source.call('PUBSUB', 'NUMSUB', '__sentinel__:hello');
+    const reply = await source.call('PUBSUB', 'NUMSUB', sentinelChannel);
     return Array.isArray(reply) && Number(reply[1]) > 0;
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
@@ -90,8 +102,10 @@ async function applyCommands(
   stream: StreamWriter,
   { hasOtherMasters }: FollowOptions,
 ): Promise<void> {
+  const sentinels = new SentinelWatch();
   for await (const commands of link.commands()) {
     for (const command of commands) {
+      sentinels.checkCommand(command.words);
       if (hasOtherMasters && harmsOtherMasters(command.words)) {
         throw new RdbError(
           'INVALID',
@@ -113,7 +127,7 @@ async function measureLag(
     const forgetLag = setTimeout(() => {
       progress.lagBytes = undefined;
     }, progressMs);
-    const offset = await readOffset(source, { signal }).finally(() => clearTimeout(forgetLag));
+    const offset = await readOffset(source).finally(() => clearTimeout(forgetLag));
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
     await wait(offsetPollMs, undefined, { signal });
@@ -142,6 +156,9 @@ async function takeOver(options: TakeOver): Promise<void> {
   // A dead link or a backlog must not prolong the pause.
   await awaitWrites(options);
   await cutOver.ready();
+  for (const server of [source, cluster]) server.silenceMsMax = cutOverSilenceMs;
+  // With an idle source, nothing else has shown that this node still answers.
+  await cluster.call('PING');
   stream.endRetries();
   progress.phase = 'taking over';
   try {
@@ -169,7 +186,7 @@ async function takeOver(options: TakeOver): Promise<void> {
 /** Waits until the cluster has all writes that the source has now. */
 async function awaitWrites({ source, stream, signal }: TakeOver): Promise<void> {
   const untilMs = Date.now() + pauseMs / 2;
-  const last = await readOffset(source, { signal, untilMs });
+  const last = await readOffset(source);
   while (stream.applied < last) {
     if (Date.now() > untilMs) {
       throw new RdbError('DEADLINE_EXCEEDED', `the last writes of ${source.name} don't arrive`);
@@ -178,21 +195,8 @@ async function awaitWrites({ source, stream, signal }: TakeOver): Promise<void> 
   }
 }
 
-/** Waits while the source runs a long script. */
-async function readOffset(
-  source: RedisConnection,
-  {
-    signal,
-    untilMs = Number.POSITIVE_INFINITY,
-  }: { readonly signal: AbortSignal; readonly untilMs?: number },
-): Promise<number> {
-  for (;;) {
-    try {
-      return offsetIn(await source.call('INFO', 'replication'));
-    } catch (error) {
-      const isBusy = error instanceof ReplyError && error.message.startsWith('BUSY');
-      if (!isBusy || Date.now() > untilMs) throw error;
-      await wait(offsetPollMs, undefined, { signal });
-    }
-  }
-}
+const readReplication = (source: RedisConnection): Promise<Reply> =>
+  retryWhileBusy(() => source.call('INFO', 'replication'));
+
+const readOffset = async (source: RedisConnection): Promise<number> =>
+  offsetIn(await readReplication(source));

@@ -23,6 +23,8 @@ const takeOver = ['--cut-over', '--flush', '--accept-missing'];
 /** The string "copied" as a reply of DUMP: type, length, text, and a footer that an import ignores. */
 const dumped = `$18\r\n\0\x06copied\x0b\0${'\0'.repeat(8)}\r\n`;
 
+const endlessReply = '$1000000\r\n';
+
 const changes: readonly Words[] = [
   ['SELECT', 0],
   ['SET', 'text', 'changed'],
@@ -123,10 +125,68 @@ describe('rdb import of a live server', function () {
     });
   }
 
+  it('fails without a pause if the source has restarted since its copy', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: [] },
+      answer: ([, section]) => {
+        const text = 'master_replid:other\r\nmaster_repl_offset:0';
+        return section === 'replication' ? `$${text.length}\r\n${text}\r\n` : undefined;
+      },
+    });
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
+    expect(ran.err).to.contain('is no longer the server that has sent the copy');
+    expect(source.received.join()).to.not.contain('PAUSE');
+  });
+
+  for (const [later, code] of [
+    ['main,10.0.0.2,6379,4', exitCodes.failed],
+    ['main,10.0.0.2,6379,2', exitCodes.ok],
+    ['other,10.0.0.1,6379,9', exitCodes.ok],
+  ] as const) {
+    it(`ends with ${code} if a Sentinel announces ${later} after epoch 3`, async () => {
+      const commands = ['main,10.0.0.1,6379,3', later].map((master) => {
+        return ['PUBLISH', '__sentinel__:hello', `10.0.0.9,26379,id,9,${master}`];
+      });
+      await using source = await FakeSource.start({ file, commands, answer: () => undefined });
+      const ran = await target.rdb(['import', source.url, ...takeOver]);
+      expect(ran.code, ran.err).to.equal(code);
+    });
+  }
+
+  it('copies the key of a command with 200,000 words', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: [['SADD', 'place', ...Array(200_000).keys()]] },
+      answer: ([name = '']) => answers[name],
+    });
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
+    expect(ran.out).to.contain('1 random keys are equal');
+  });
+
+  it('waits for a long script before it copies a key', async () => {
+    const busy = new Set(['COMMAND']);
+    await using source = await FakeSource.start({
+      ...{ file, commands: changes },
+      answer: ([name = '']) => (busy.delete(name) ? '-BUSY script\r\n' : answers[name]),
+    });
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
+    expect(ran.code, ran.err).to.equal(exitCodes.ok);
+    await expectChanges();
+  });
+
+  it('ends the pause if a connection stays silent', async () => {
+    await using source = await FakeSource.start({
+      ...{ file, commands: [] },
+      answer: ([name]) => (name === 'SCAN' ? endlessReply : undefined),
+    });
+    const ran = await target.rdb(['import', source.url, ...takeOver]);
+    expect(ran.err).to.contain('no answer for 30 s');
+    expect(source.received).to.include('CLIENT UNPAUSE');
+  });
+
   it('ends the pause if its terminal hangs up', async () => {
     await using source = await FakeSource.start({
       ...{ file, commands: [] },
-      answer: ([name]) => (name === 'SCAN' ? '' : undefined),
+      answer: ([name]) => (name === 'SCAN' ? endlessReply : undefined),
     });
     const cli = join(import.meta.dirname, '../cli/rdb.ts');
     const child = spawn(process.execPath, [cli, 'import', source.url, ...takeOver], {

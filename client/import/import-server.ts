@@ -6,7 +6,7 @@ import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource, SourceError } from './connect-source.ts';
 import { CutOver, PausedSourceError } from './cut-over.ts';
 import { type FollowOptions, followServer } from './follow-server.ts';
-import { cutOverPollMs } from './limits.ts';
+import { cutOverPollMs, cutOverSilenceMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
 import { requireList, requireMaster } from './source-keys.ts';
@@ -133,6 +133,7 @@ export async function findMasters(
   options: ConnectOptions,
 ): Promise<readonly Master[]> {
   await using source = await connectSource(address, options);
+  source.silenceMsMax = cutOverSilenceMs;
   const information = await ask(source, 'INFO', 'cluster').catch((error: unknown) => {
     // Without a login, only the first command shows that the source refuses the connection.
     const isBroken = error instanceof RdbError && error.reason === 'OUTCOME_UNKNOWN';

@@ -57,6 +57,12 @@ export const lagBytesMax = 1024 * 1024;
 export const pauseMs = 600_000;
 /** Time for attempts to renew or end this pause. Longer: Kubernetes kills the pod of a deleted import before its message. */
 export const endPauseMs = 15_000;
+/** A silent server fails the cut-over after this time. Longer: it blocks writes for longer. Shorter: a failover can fail it. */
+export const cutOverSilenceMs = 30_000;
+/** Longest wait for a script at the source. */
+export const busyMsMax = pauseMs / 2;
+/** Names under which Sentinels know a source. There is usually one. */
+export const sentinelNamesMax = 16;
 /** Keys that are compared in each database. */
 export const samplesPerDatabase = 200;
 /** Of larger values, only the sizes are compared. All samples are in memory at once, with about 100 bytes for each element. */

@@ -65,6 +65,11 @@ export class ReplicationLink implements AsyncDisposable {
     }
   }
 
+  /** Offsets can only be compared with those of a server that has this `master_replid`. */
+  get history(): string {
+    return this.#history;
+  }
+
   /** Passes all data of the source to `read`, in the format of RDB files. Call this once, first. */
   async copyAll(read: (reader: ByteReader) => Promise<void>): Promise<void> {
     const reader = this.#reader;

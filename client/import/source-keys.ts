@@ -1,10 +1,11 @@
 /** Reads single keys of a live source. */
+import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { Words } from '../redis/command-buffer.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
-import { expireAtMsMax } from './limits.ts';
+import { busyMsMax, expireAtMsMax, offsetPollMs } from './limits.ts';
 import type { KeyPart } from './rdb-file.ts';
 import { readValue } from './rdb-values.ts';
 
@@ -54,7 +55,7 @@ export async function decodeKey(
 
 /** Reads a key, and returns the position in the replication stream that belongs to this moment. */
 export async function readKeyAndOffset(
-  source: Pick<RedisConnection, 'call'>,
+  source: Pick<RedisConnection, 'callWords'>,
   database: number,
   key: Buffer,
 ): Promise<SourceKey & { readonly offset: number }> {
@@ -64,8 +65,9 @@ export async function readKeyAndOffset(
     ['PTTL', key],
     ['INFO', 'replication'],
   ];
-  const queued = [['MULTI'], ...commands].map((words) => source.call(...words));
-  const results = await Promise.all([...queued, source.call('EXEC')]);
+  const results = await retryWhileBusy(() =>
+    Promise.all([['MULTI'], ...commands, ['EXEC']].map((words) => source.callWords(words))),
+  );
   const replies = requireList(results.at(-1), 'EXEC');
   const error = replies.find((reply) => reply instanceof ReplyError);
   if (error !== undefined) {
@@ -97,15 +99,30 @@ export function requireMaster(information: Reply | undefined): void {
   );
 }
 
-const propertyIn = (information: Reply | undefined, name: string): string | undefined =>
+export const propertyIn = (information: Reply | undefined, name: string): string | undefined =>
   new RegExp(`^${name}:(.*?)\\r?$`, 'm').exec(String(information))?.[1];
 
 /** Returns the keys of a command. Rejects with ReplyError if it has none. */
 export async function keysOf(
-  source: Pick<RedisConnection, 'call'>,
+  source: Pick<RedisConnection, 'callWords'>,
   words: readonly Buffer[],
 ): Promise<readonly Buffer[]> {
-  return requireList(await source.call('COMMAND', 'GETKEYS', ...words), 'COMMAND') as Buffer[];
+  const reply = await retryWhileBusy(() => source.callWords(['COMMAND', 'GETKEYS', ...words]));
+  return requireList(reply, 'COMMAND') as Buffer[];
+}
+
+/** Repeats a question while the source runs a long script. The end of its connection ends that. */
+export async function retryWhileBusy<T>(ask: () => Promise<T>): Promise<T> {
+  const untilMs = Date.now() + busyMsMax;
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isBusy = error instanceof ReplyError && /^(EXECABORT .*)?BUSY\b/.test(error.message);
+      if (!isBusy || Date.now() > untilMs) throw error;
+      await wait(offsetPollMs);
+    }
+  }
 }
 
 /** Returns the next cursor and the keys from a reply of SCAN. */

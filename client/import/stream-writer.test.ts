@@ -37,7 +37,7 @@ describe('commands of a live source', () => {
         },
       },
       source: {
-        call: async (...words): Promise<Reply> => {
+        callWords: async (words): Promise<Reply> => {
           if (words[0] === 'COMMAND') return [Buffer.from(String(words[3]))];
           return words[0] === 'EXEC' ? ['OK', dumped, 60_000, 'master_repl_offset:500'] : 'QUEUED';
         },
@@ -159,7 +159,7 @@ describe('commands of a live source', () => {
 
   it('fail with a reason if the source answers without a list', async () => {
     for (const command of ['EVAL script 0', 'MOVE one 3']) {
-      const applying = apply(0, [[100, command]], { source: { call: async () => 'OK' } });
+      const applying = apply(0, [[100, command]], { source: { callWords: async () => 'OK' } });
       expect(await applying.catch(String)).to.contain('without a list');
     }
   });
@@ -173,14 +173,14 @@ describe('commands of a live source', () => {
       const report = new ImportReport();
       for (const name of ['0:a', '0:b']) report.addMissingKey(name, reason);
       let [waiting, peak] = [0, 0];
-      const call: StreamWriterOptions['source']['call'] = async (name) => {
+      const callWords: StreamWriterOptions['source']['callWords'] = async ([name]) => {
         if (name !== 'EXEC') return 'QUEUED';
         peak = Math.max(peak, ++waiting);
         await Promise.resolve();
         waiting--;
         return ['OK', dumped, -1, 'master_repl_offset:500'];
       };
-      await apply(0, [[100, 'MSET a 1 b 2']], { report, source: { call } });
+      await apply(0, [[100, 'MSET a 1 b 2']], { report, source: { callWords } });
       expect([peak, report.missing.size], reason).to.deep.equal([expected, 0]);
     }
   });

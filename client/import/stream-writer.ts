@@ -38,7 +38,7 @@ import { keysOf, readKeyAndOffset } from './source-keys.ts';
 export interface StreamWriterOptions {
   /** A connection to the port `any`, which executes commands on all keys. */
   readonly cluster: Pick<RedisConnection, 'isFull' | 'room' | 'send' | 'settled'>;
-  readonly source: Pick<RedisConnection, 'call'>;
+  readonly source: Pick<RedisConnection, 'callWords'>;
   readonly report: ImportReport;
   /** It must already contain the keys of the first copy. */
   readonly expiring: ExpiringKeys;

@@ -10,3 +10,7 @@ export const unsentBytesMax = 1024 * KiB;
 export const flushBytes = 64 * KiB;
 /** A line of a reply, such as an error. Values have a length instead, and can be longer. */
 export const lineBytesMax = 1024 * KiB;
+/** Time with open commands and without data, after which a connection fails. Shorter: a passing outage ends a long import. */
+export const silenceMsDefault = 300_000;
+/** Time between two checks for that. */
+export const silenceCheckMs = 1_000;

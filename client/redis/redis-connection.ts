@@ -9,7 +9,13 @@ import type { Access } from '../login.ts';
 import { RdbError } from '../rdb-error.ts';
 import { connectionOptionsOf } from '../tls-settings.ts';
 import { CommandBuffer, type Words } from './command-buffer.ts';
-import { flushBytes, unsentBytesMax, waitingRepliesMax } from './limits.ts';
+import {
+  flushBytes,
+  silenceCheckMs,
+  silenceMsDefault,
+  unsentBytesMax,
+  waitingRepliesMax,
+} from './limits.ts';
 import { type Reply, ReplyError, ReplyParser } from './reply-parser.ts';
 
 export interface RedisAddress extends Access {
@@ -30,6 +36,9 @@ export type OnReply = (reply: Reply | RdbError) => void;
 export class RedisConnection implements AsyncDisposable {
   /** `host:port` of the server. */
   readonly name: string;
+  /** The connection fails if commands are open and the server is silent for this time. */
+  silenceMsMax = silenceMsDefault;
+  #silenceMs = 0;
   readonly #socket: Socket;
   readonly #parser = new ReplyParser();
   readonly #commands = new CommandBuffer();
@@ -49,6 +58,8 @@ export class RedisConnection implements AsyncDisposable {
     socket.on('error', (error) => this.#fail(error.message));
     socket.on('close', () => this.#fail('it was closed'));
     socket.on('drain', () => this.#reportProgress());
+    const timer = setInterval(() => this.#checkSilence(), silenceCheckMs).unref();
+    socket.once('close', () => clearInterval(timer));
   }
 
   /**
@@ -116,7 +127,12 @@ export class RedisConnection implements AsyncDisposable {
    * Sends a command and returns its reply. Rejects with ReplyError if the reply is an error, and with
    * RdbError if the connection breaks.
    */
-  async call(...words: Words): Promise<Reply> {
+  call(...words: Words): Promise<Reply> {
+    return this.callWords(words);
+  }
+
+  /** The same for any number of words. A function accepts only about 100,000 arguments. */
+  async callWords(words: Words): Promise<Reply> {
     const reply = await new Promise<Reply | RdbError>((resolve) => this.send(words, resolve));
     if (reply instanceof Error) throw reply;
     return reply;
@@ -180,7 +196,16 @@ export class RedisConnection implements AsyncDisposable {
     }
   }
 
+  /** It counts checks instead of time, so that a pause of this process is no silence of the server. */
+  #checkSilence(): void {
+    this.#silenceMs = this.#unanswered > 0 ? this.#silenceMs + silenceCheckMs : 0;
+    if (this.#silenceMs >= this.silenceMsMax) {
+      this.#fail(`no answer for ${this.#silenceMs / 1000} s`);
+    }
+  }
+
   #reportProgress(): void {
+    this.#silenceMs = 0;
     this.#progress?.resolve();
     this.#progress = undefined;
   }
