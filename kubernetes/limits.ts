@@ -60,6 +60,11 @@ export const retryAfterMsMax = 30_000;
  */
 export const connectionsMax = 64;
 
+/** A socket can lose its place at a lookup after this time. Longer: more closed sockets stay in memory during a DNS outage. */
+export const lookupWaitMsMax = 15_000;
+/** Lifetime of a slow answer. It covers the delay between two attempts. Longer: a new address is used later. */
+export const lookupKeptMsMax = 2_000;
+
 /** Idle connections that stay open for later requests. */
 export const connectionsIdleMax = 16;
 

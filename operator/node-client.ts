@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { sharedLookup as lookup } from '@r-db/kubernetes/shared-lookup.ts';
 import type { Address } from '@r-db/proto/leases.ts';
 import { type NodeFigures, parseFigures } from '@r-db/proto/node-figures.ts';
 import { type NodeReplicas, parseReplicas } from '@r-db/proto/node-replicas.ts';
@@ -76,7 +77,7 @@ async function openConnection(
   if (usesTls) {
     // The proofs cover the connection, whatever the certificate contains.
     const options = { rejectUnauthorized: false, minVersion: 'TLSv1.3' } as const;
-    const secure = connectTls({ ...address, ...options });
+    const secure = connectTls({ ...address, ...options, lookup });
     try {
       await once(secure, 'secureConnect', { signal });
       return secure;
@@ -87,7 +88,7 @@ async function openConnection(
       if (!code.startsWith('ERR_SSL_')) throw error;
     }
   }
-  const plain = connect(address);
+  const plain = connect({ ...address, lookup });
   try {
     await once(plain, 'connect', { signal });
     return plain;

@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { sharedLookup as lookup } from '@r-db/kubernetes/shared-lookup.ts';
 import { compactInput } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
 import type { TopologySource } from './grpc-context.ts';
@@ -91,7 +92,7 @@ export class Tunnels {
     }
     this.#count++;
     const options = { ...address, noDelay: true, highWaterMark: tunnelBufferBytes };
-    const node = connect(options);
+    const node = connect({ ...options, lookup });
     this.#add(node);
     client.write('HTTP/1.1 200 OK\r\n\r\n');
     forwardBytes({ from: node, to: client });

@@ -7,6 +7,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
+import { sharedLookup as lookup } from '@r-db/kubernetes/shared-lookup.ts';
 import type { PeerRefusal } from '@r-db/proto/generated/rdb/v1/peer.ts';
 import { guardTls } from '../../sockets/guard-tls.ts';
 import { type Certificates, TlsAcceptor } from '../../sockets/tls-acceptor.ts';
@@ -57,8 +58,8 @@ export class TcpTransport implements PeerTransport {
     const start = (isSecure: boolean): Introduction =>
       this.#introduce({
         socket: isSecure
-          ? guardTls(connectTls({ ...address, ...unchecked }))
-          : connect({ ...address, keepAlive: true }).pause(),
+          ? guardTls(connectTls({ ...address, ...unchecked, lookup }))
+          : connect({ ...address, keepAlive: true, lookup }).pause(),
         dialed: node,
         patienceMs,
         onPeer,
