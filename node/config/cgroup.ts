@@ -48,6 +48,18 @@ export function containerLimits(read: ReadFile): ContainerLimits {
 }
 
 /**
+ * Returns the file `memory.stat` of the group of version 2 that enforces this limit. Undefined: there is none,
+ * or a larger group also contains other programs.
+ */
+export function findMemoryStatistics(read: ReadFile, limitBytes: number): string | undefined {
+  const own = parseGroups(read('/proc/self/cgroup') ?? '').get('') ?? '/';
+  const group = listAncestors(own).find(
+    (path) => (memoryOf(read(`${root}${path}/memory.max`)) ?? Infinity) <= limitBytes,
+  );
+  return group === undefined ? undefined : `${root}${group}/memory.stat`;
+}
+
+/**
  * Parses lines like `4:memory:/a/b`. Returns the path for each controller; the controller of
  * version 2 is empty.
  */

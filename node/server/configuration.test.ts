@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { containerLimits } from '../config/cgroup.ts';
+import { containerLimits, findMemoryStatistics } from '../config/cgroup.ts';
 import { ConfigurationError } from '../config/errors.ts';
 import { limits, mebibyte } from '../config/limits.ts';
 import { minimalEnvironment as minimal } from '../config/testing/minimal.ts';
@@ -32,6 +32,8 @@ const v1 = {
 describe('limits of the container', () => {
   it('reads version 2', () => {
     expect(containerLimits(fromFiles(v2))).to.deep.equal({ memoryBytes: 2 ** 30, cpus: 1.5 });
+    expect(findMemoryStatistics(fromFiles(v2), 2 ** 30)).to.equal('/sys/fs/cgroup/memory.stat');
+    expect(findMemoryStatistics(fromFiles(v2), 2 ** 29)).to.equal(undefined);
   });
 
   it('uses the smallest limit of all parent groups in version 2', () => {

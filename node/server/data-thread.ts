@@ -239,10 +239,11 @@ class DataThread {
       throw new Error(`no statistics for thread ${thread}`);
     }
     const bounds = this.#start.memoryBounds.serving;
-    const memory = observeProcessMemory(this.#start.memoryLimitBytes);
+    const limitBytes = this.#start.memoryLimitBytes;
+    const memory = observeProcessMemory(limitBytes);
     const spare = new SpareMemory(memory, this.#services.clock);
     inputMeter.onMuchTraffic = watchGarbage(spare);
-    watchSockets(this.#services, memory, this.#log);
+    watchSockets(this.#services, { ...memory, limitBytes }, this.#log);
     let setting = 'RDB_RESP_PORT';
     const faultLog = new ClientLog(this.#log, this.#services.clock.monotonicMs);
     try {

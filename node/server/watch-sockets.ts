@@ -1,20 +1,27 @@
+import { findMemoryStatistics } from '../config/cgroup.ts';
 import type { Services } from '../resp/resp-context.ts';
 import { ClientLog } from '../runtime/client-log.ts';
 import type { Logger } from '../runtime/log.ts';
 import type { ProcessMemory } from '../runtime/process-memory.ts';
 import { clientSockets } from '../sockets/client-sockets.ts';
-import { observeKernelQueues } from '../sockets/kernel-queues.ts';
+import { observeKernelQueues, readKernelFile } from '../sockets/kernel-queues.ts';
 import { outputMeter } from '../sockets/traffic-meters.ts';
 import { socketMemoryLimits } from './limits.ts';
 import { SocketMemory } from './socket-memory.ts';
 
 /** Bounds the kernel's buffers for the clients of a data thread, until the thread ends. */
-export function watchSockets(services: Services, memory: ProcessMemory, log: Logger): void {
+export function watchSockets(
+  services: Services,
+  memory: ProcessMemory & { readonly limitBytes: number },
+  log: Logger,
+): void {
   const { clock, statistics, thread } = services;
   const { respPort, anyPort, grpcPort, externalPort, externalNodePort } = services.settings();
   const clientLog = new ClientLog(log, clock.monotonicMs);
   const socketMemory = new SocketMemory({
-    kernel: observeKernelQueues([respPort, anyPort, grpcPort, externalPort, externalNodePort]),
+    kernel: observeKernelQueues([respPort, anyPort, grpcPort, externalPort, externalNodePort], {
+      groupFile: findMemoryStatistics(readKernelFile, memory.limitBytes),
+    }),
     sockets: clientSockets,
     freeBytes: memory.freeBytes,
     clock,

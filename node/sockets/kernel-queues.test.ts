@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { parseQueues } from './kernel-queues.ts';
+import { observeKernelQueues, parseQueues } from './kernel-queues.ts';
 
 const ipv6 = '0000000000000000FFFF00000100007F';
 const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
@@ -18,4 +18,24 @@ describe('the queues of the kernel', () => {
       { inode: 0, bytes: 16, isStalled: false },
     ]);
   });
+
+  const allBytes = 257 + 65_536 + 16;
+  for (const [charged, hostBytes, factor] of [
+    [3 * allBytes, 3 * allBytes, 3],
+    [1000 * allBytes, 1000 * allBytes, 64],
+    [0, 409_600_000, 1],
+  ] as const) {
+    it(`count ${factor} times if their control group has ${charged} bytes`, () => {
+      const files = new Map([
+        ['/proc/self/smaps', 'KernelPageSize: 4 kB'],
+        ['/proc/self/net/sockstat', 'TCP: inuse 5 mem 100000'],
+        ['/proc/self/net/tcp', table],
+        ['group', `anon 1\nsock ${charged}\n`],
+      ]);
+      const read = (path: string) => files.get(path) ?? '';
+      const kernel = observeKernelQueues([6379], { groupFile: 'group', read });
+      expect(kernel.readHostBytes()).to.equal(hostBytes);
+      expect(kernel.listQueues().map(({ bytes }) => bytes / factor)).to.deep.equal([257, 16]);
+    });
+  }
 });

@@ -1,5 +1,6 @@
 /** Reads from Linux how many bytes wait in TCP sockets. The formats are those of proc_net(5). */
 import { readFileSync } from 'node:fs';
+import { limits } from './limits.ts';
 
 /** The bytes that the kernel keeps for one connection. */
 export interface KernelQueue {
@@ -12,7 +13,7 @@ export interface KernelQueue {
 }
 
 export interface KernelQueues {
-  /** The memory of all TCP sockets of the host. That takes microseconds. */
+  /** The memory of all TCP sockets of the host, or only of the node's control group. That takes microseconds. */
   readHostBytes(): number;
   /** The connections of clients with waiting bytes. That takes milliseconds. */
   listQueues(): KernelQueue[];
@@ -22,34 +23,62 @@ const listeningState = '0A';
 const zeroWindowTimer = '04';
 const emptyQueues = '00000000:00000000';
 
+export interface KernelOptions {
+  /** The file `memory.stat` of the node's own control group. Only it includes the kernel's overhead. */
+  readonly groupFile?: string | undefined;
+  readonly read?: (path: string) => string;
+}
+
 /** `ports`: those of the node for clients. On other systems than Linux, all sockets seem empty. */
-export function observeKernelQueues(ports: readonly number[]): KernelQueues {
-  const pageBytes = readNumber(/KernelPageSize:\s*(\d+) kB/, 'smaps') * 1024;
+export function observeKernelQueues(
+  ports: readonly number[],
+  { groupFile, read = readKernelFile }: KernelOptions = {},
+): KernelQueues {
+  const readNumber = (pattern: RegExp, path: string) => Number(pattern.exec(read(path))?.[1]);
+  const pageBytes = readNumber(/KernelPageSize:\s*(\d+) kB/, '/proc/self/smaps') * 1024;
+  // A kernel that doesn't charge sockets to groups reports 0.
+  const readGroupBytes = () => (groupFile && readNumber(/^sock (\d+)/m, groupFile)) || 0;
   return {
-    readHostBytes: () => readNumber(/^TCP:.* mem (\d+)/m, 'net/sockstat') * pageBytes,
-    listQueues: () => parseQueues(readProcessFile('net/tcp') + readProcessFile('net/tcp6'), ports),
+    readHostBytes: () => {
+      const hostBytes =
+        readNumber(/^TCP:.* mem (\d+)/m, '/proc/self/net/sockstat') * pageBytes || 0;
+      return (hostBytes > limits.quietHostBytes && readGroupBytes()) || hostBytes;
+    },
+    listQueues: () => {
+      const table = read('/proc/self/net/tcp') + read('/proc/self/net/tcp6');
+      return parseQueues(table, ports, readGroupBytes());
+    },
   };
 }
 
-/** Returns the connections in the text of /proc/net/tcp that have waiting bytes and one of these local ports. */
-export function parseQueues(table: string, ports: readonly number[]): KernelQueue[] {
-  return table.split('\n').flatMap((line) => {
+/**
+ * Returns the connections in the text of /proc/net/tcp that have waiting bytes and one of these local ports.
+ * Each gets its share of `chargedBytes`, because short segments need several times the memory of their content.
+ */
+export function parseQueues(
+  table: string,
+  ports: readonly number[],
+  chargedBytes = 0,
+): KernelQueue[] {
+  let allBytes = 0;
+  const found = table.split('\n').flatMap((line) => {
     if (line.includes(emptyQueues)) return [];
     const [, local = '', , state, queues = '', timer = '', , , , inode] = line.trim().split(/ +/);
-    if (state === listeningState || !ports.includes(parseHex(local.slice(-4)))) return [];
     const bytes = parseHex(queues.slice(0, 8)) + parseHex(queues.slice(9));
+    if (state === listeningState || Number.isNaN(bytes)) return [];
+    allBytes += bytes;
+    if (!ports.includes(parseHex(local.slice(-4)))) return [];
     return { inode: Number(inode), bytes, isStalled: timer.startsWith(zeroWindowTimer) };
   });
+  const factor = Math.min(Math.max(1, chargedBytes / allBytes), limits.kernelOverheadMax);
+  return found.map((queue) => ({ ...queue, bytes: queue.bytes * factor }));
 }
 
 const parseHex = (text: string): number => Number(`0x${text}`);
 
-const readNumber = (pattern: RegExp, name: string): number =>
-  Number(pattern.exec(readProcessFile(name))?.[1] ?? 0);
-
-function readProcessFile(name: string): string {
+export function readKernelFile(path: string): string {
   try {
-    return readFileSync(`/proc/self/${name}`, 'utf8');
+    return readFileSync(path, 'utf8');
   } catch {
     // The system lacks the file, or the process has no free file descriptor.
     return '';

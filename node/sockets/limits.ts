@@ -1,4 +1,8 @@
 export const limits = {
+  /** Below this socket memory of the host, the control group is not read, because that takes a lock of the kernel. */
+  quietHostBytes: 16 * 2 ** 20,
+  /** Memory for each waiting byte of a socket. More: memory that is in no queue makes the node disconnect ordinary clients. */
+  kernelOverheadMax: 64,
   /**
    * Length of one read, as in the streams of Node.js. Larger: pipelined commands arrive in fewer,
    * longer chunks.
