@@ -76,6 +76,16 @@ describe('a new cluster', () => {
     expect(container?.env?.map(({ name }) => name)).to.include('RDB_BACKUP_KEY_FILE');
   });
 
+  it('does not guess the last backup of its own RDbBackup, because others can share the store', async () => {
+    world.createBackup({ to: { s3 } });
+    const status = { lastSuccess: { time: '2026-12-24T03:01:00Z', seconds: 60 } };
+    world.edit(resourceTypes.RDbBackup, 'nightly', (one) => ({ ...one, status }), 'status');
+    world.create({ restoreFrom: { rdbBackup: 'nightly' } });
+    await world.settle();
+    expect(world.list(Job)).to.deep.equal([]);
+    expect(world.condition('Restored')?.message).to.contain('2026-12-24T03:01:00Z');
+  });
+
   it('is not full because an earlier cluster with its name was', async () => {
     const restoreFrom = { from: { s3 } };
     const earlier = world.create({ restoreFrom });

@@ -127,15 +127,15 @@ async function findSource(
   // Its store can have backups of other clusters.
   const newest = backup ?? status?.lastSuccess?.backup;
   // An RDbBackup of this cluster waits for the restore. Without a status, only its store knows the newest one.
-  const isOfThis = spec?.cluster === cluster.metadata.name;
-  if (spec !== undefined && (newest !== undefined || isOfThis)) {
+  const usesStore = spec?.cluster === cluster.metadata.name && status?.lastSuccess === undefined;
+  if (spec !== undefined && (newest !== undefined || usesStore)) {
     return { from: spec.to, backup: newest, encryptionKey: spec.encryptionKey };
   }
   const problem = spec === undefined ? 'does not exist' : 'has no backup yet';
   findings.restoreObstacle =
     status?.lastSuccess === undefined
       ? `RDbBackup ${rdbBackup} ${problem}, and the restore waits for it`
-      : `RDbBackup ${rdbBackup} lacks the name of its last backup, because the pod was deleted too early: set spec.restoreFrom.backup to a name in its store`;
+      : `RDbBackup ${rdbBackup} lacks the name of its last backup, because the pod was deleted too early: set spec.restoreFrom.backup to the last name in its store before ${status.lastSuccess.time}`;
   return undefined;
 }
 
