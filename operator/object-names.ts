@@ -7,6 +7,8 @@ export const labelCluster = labelNames.cluster;
 export const annotations = {
   /** On pods and StatefulSets: hash of the pod template. */
   templateHash: 'rdb.dev/template-hash',
+  /** On StatefulSets: hash of the wanted claims. A policy can have changed the actual ones. */
+  claimsHash: 'rdb.dev/claims-hash',
   /** On StatefulSets: the MiB that each new pod has for data. */
   dataBudget: 'rdb.dev/data-budget-mebibytes',
   /** Hash of the fields that the operator last wrote into an object. */

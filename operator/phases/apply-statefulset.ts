@@ -14,7 +14,7 @@ import { remainingNodes } from '../plan/remaining-nodes.ts';
 import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 import { buildStatefulSet } from '../specs/statefulset.ts';
-import { hasSameClaims, makesClaims } from '../specs/volumes.ts';
+import { hasSameClaims, keepAdmittedClaims, makesClaims } from '../specs/volumes.ts';
 import { templateOf } from './choose-pod-template.ts';
 
 /**
@@ -44,10 +44,11 @@ export function interimTemplateOf(context: Context): PodTemplate {
 /** Returns undefined while there is no StatefulSet with the wanted claims. */
 export async function applyStatefulSet(
   context: Context,
-  wanted: KubernetesObject,
+  built: KubernetesObject,
 ): Promise<KubernetesObject | undefined> {
   const { observed, tools, cluster, findings } = context;
   const known = observed.statefulSet;
+  const wanted = keepAdmittedClaims({ actual: known, wanted: built });
   const isReplaced =
     known !== undefined &&
     known.metadata.deletionTimestamp === undefined &&

@@ -35,6 +35,26 @@ describe('the volumes of a cluster', () => {
     expect(world.get(resourceTypes.Pod, 'demo-0').spec).to.satisfy(usesVolume);
   });
 
+  it('keep the class that a policy has set in the StatefulSet', async () => {
+    const { api } = world.tools;
+    const { create } = api;
+    api.create = (resource, object) => {
+      const changed = structuredClone(object);
+      const templates = changed.spec?.['volumeClaimTemplates'] ?? [];
+      for (const { spec = {} } of templates as unknown as V1PersistentVolumeClaim[]) {
+        spec.storageClassName = 'company';
+      }
+      return create(resource, changed);
+    };
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.editSpec({ nodes: 4 });
+    await world.settle(100);
+    expect(claimNames()).to.have.length(4);
+    expect(JSON.stringify(world.get(resourceTypes.StatefulSet, 'demo'))).to.contain('company');
+    expect(world.eventReasons()).not.to.include('VolumesChanging');
+  });
+
   it('grow with the spec, and never shrink', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

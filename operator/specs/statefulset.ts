@@ -1,4 +1,5 @@
 import type { V1StatefulSetSpec } from '@kubernetes/client-node';
+import { hashedJson } from '../canonical-json.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { annotations, objectNames, podSelector } from '../object-names.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
@@ -20,6 +21,7 @@ export function buildStatefulSet(
 ): KubernetesObject {
   const name = cluster.metadata.name;
   const names = objectNames(name);
+  const claims = persistence && buildClaimTemplates(cluster, persistence);
   const spec = {
     replicas,
     serviceName: names.nodeService,
@@ -28,9 +30,7 @@ export function buildStatefulSet(
     revisionHistoryLimit: 2,
     selector: { matchLabels: podSelector(name) },
     template: { metadata: template.metadata, spec: template.spec },
-    ...(persistence === undefined
-      ? {}
-      : { volumeClaimTemplates: [...buildClaimTemplates(cluster, persistence)] }),
+    ...(claims && { volumeClaimTemplates: [...claims] }),
   };
   spec satisfies Omit<V1StatefulSetSpec, 'template'>;
   return buildOwnedObject(cluster, {
@@ -41,6 +41,7 @@ export function buildStatefulSet(
     annotations: {
       [annotations.templateHash]: template.hash,
       [annotations.dataBudget]: String(resolveDataBudget(cluster)),
+      ...(claims && { [annotations.claimsHash]: hashedJson(claims).hash }),
     },
     body: { spec },
   });

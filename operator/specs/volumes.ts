@@ -61,6 +61,19 @@ export function buildClaimTemplates(
   ];
 }
 
+/** Gives the wanted StatefulSet the claims of the actual one, if only an admission policy has made them different. */
+export function keepAdmittedClaims({
+  actual,
+  wanted,
+}: {
+  readonly actual: KubernetesObject | undefined;
+  readonly wanted: KubernetesObject;
+}): KubernetesObject {
+  const hash = actual && annotationOf(actual, annotations.claimsHash);
+  if (hash === undefined || hash !== annotationOf(wanted, annotations.claimsHash)) return wanted;
+  return { ...wanted, spec: { ...wanted.spec, volumeClaimTemplates: claimTemplatesOf(actual) } };
+}
+
 /** True if both StatefulSets create the same claims. */
 export function hasSameClaims(actual: KubernetesObject, wanted: KubernetesObject): boolean {
   const [before, after] = [claimTemplatesOf(actual), claimTemplatesOf(wanted)];
