@@ -685,7 +685,8 @@ spec:
                     perNode:
                       description: >-
                         Whether each node has an external address, too: the Services `<cluster>-<n>-external`. Then
-                        cluster clients outside of Kubernetes connect directly to the leader of a key.
+                        cluster clients outside of Kubernetes connect directly to the leader of a key. These names
+                        must fit into 63 characters.
                       type: boolean
                       default: false
                     loadBalancerClass:
