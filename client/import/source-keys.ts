@@ -4,7 +4,7 @@ import { RdbError } from '../rdb-error.ts';
 import type { Words } from '../redis/command-buffer.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
-import { ByteReader } from './byte-reader.ts';
+import { ByteReader, FormatError } from './byte-reader.ts';
 import { busyMsMax, expireAtMsMax, offsetPollMs } from './limits.ts';
 import type { KeyPart } from './rdb-file.ts';
 import { readValue } from './rdb-values.ts';
@@ -49,7 +49,10 @@ export async function decodeKey(
     ),
     { rdbType: dumped[0] ?? 0, isValkey: version >= valkeyVersion },
     (part) => void parts.push({ ...part, database, key, expireAtMs }),
-  );
+  ).catch((error: unknown) => {
+    if (error instanceof FormatError) return { reason: error.message };
+    throw error;
+  });
   return { key, parts: refused === undefined ? parts : [], refused: refused?.reason };
 }
 

@@ -52,6 +52,23 @@ describe('commands of a live source', () => {
     return sent;
   }
 
+  it('must not be scripts, which can write undeclared keys', async () => {
+    for (const name of ['eval', 'EVALSHA']) {
+      const failure = await apply(0, [[100, `${name} script 1 a`]]).catch(String);
+      expect(failure).to.contain('lua-replicate-commands');
+    }
+  });
+
+  it('report a key of an unknown type as missing', async () => {
+    const report = new ImportReport();
+    const replies = ['OK', Buffer.from(dumped).fill(99, 0, 1), -1, 'master_repl_offset:500'];
+    const source: StreamWriterOptions['source'] = {
+      callWords: async ([name]) => (name === 'COMMAND' ? [Buffer.from('a')] : replies),
+    };
+    await apply(0, [[100, 'ARSET a 0 b']], { report, source });
+    expect(report.problems[0]?.reason).to.contain('the type 99');
+  });
+
   it('report an unknown outcome as such', async () => {
     const cluster: StreamWriterOptions['cluster'] = {
       isFull: false,
@@ -158,7 +175,7 @@ describe('commands of a live source', () => {
   });
 
   it('fail with a reason if the source answers without a list', async () => {
-    for (const command of ['EVAL script 0', 'MOVE one 3']) {
+    for (const command of ['SUNIONSTORE a b', 'MOVE one 3']) {
       const applying = apply(0, [[100, command]], { source: { callWords: async () => 'OK' } });
       expect(await applying.catch(String)).to.contain('without a list');
     }

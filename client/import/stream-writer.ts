@@ -239,11 +239,17 @@ export class StreamWriter {
   }
 
   async #askForKeys(words: readonly Buffer[]): Promise<readonly Buffer[]> {
+    const name = String(words[0]).toUpperCase();
+    if (name === 'EVAL' || name === 'EVALSHA') {
+      throw new RdbError(
+        'INVALID',
+        'the source replicates scripts instead of their writes: set its lua-replicate-commands to yes, and import again with --flush',
+      );
+    }
     try {
       return await keysOf(this.#options.source, words);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      const name = String(words[0]).toUpperCase();
       if (name === 'FUNCTION') {
         this.#options.report.addProblem('a library of functions (FCALL)');
         return [];
