@@ -42,6 +42,7 @@ import {
   parkedBytesMax,
   parkedOperationsMax,
   strangersShare,
+  streamIdMax,
   tunnelBufferBytes,
 } from './limits.ts';
 import { decodeLater, paceCall } from './pace-calls.ts';
@@ -198,7 +199,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   http2ServerOf(server).on('session', (session) => {
     places.watchSession(session);
     floods.watchSession(session);
-    session.on('stream', () => memory.countStream());
+    session.on('stream', ({ id = 0 }) => {
+      memory.countStream();
+      if (id > streamIdMax) session.close();
+    });
     const socket = places.findSocket(session.socket);
     if (socket === undefined) return;
     sockets.set(session, socket);

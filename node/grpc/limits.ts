@@ -229,3 +229,9 @@ assert(
   'the caller of a refused hand-over receives the reason',
 );
 assert(batchOperationsMax <= parkedOperationsMax, 'one batch can wait as a whole');
+
+/**
+ * Above this stream ID, a connection ends after its open calls, and the client opens another one.
+ * HTTP/2 has twice as many. After the last one, grpc-js would keep the connection and fail every call.
+ */
+export const streamIdMax = 2 ** 30;
