@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from '../runtime/clock.ts';
-import type { KernelQueue, KernelQueues } from '../sockets/kernel-queues.ts';
+import { type KernelQueue, type KernelQueues, sumBytes } from '../sockets/kernel-queues.ts';
 import { socketMemoryLimits as limits } from './limits.ts';
 
 export interface SocketMemoryOptions {
@@ -99,6 +99,3 @@ function chooseSurplus(queues: readonly KernelQueue[], roomBytes: number): Kerne
   }
   return surplus;
 }
-
-const sumBytes = (queues: readonly KernelQueue[]): number =>
-  queues.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -19,10 +19,21 @@ describe('the queues of the kernel', () => {
     ]);
   });
 
+  it('charge memory outside of all queues to idle connections, most to the address with the most', () => {
+    const idle = ['0A', '0B', '0B'].map(
+      (host, index) =>
+        `0: 0100007F:18EB ${host}00007F:9C41 01 00000000:00000000 00:0 0 0 0 ${index + 1} 2`,
+    );
+    const bytesOf = (charged: number) =>
+      parseQueues(idle.join('\n'), [6379], charged).map(({ bytes }) => bytes);
+    expect(bytesOf(1e6)).to.deep.equal([]);
+    expect(bytesOf(5e8)).to.deep.equal([1e8, 2e8, 2e8]);
+  });
+
   const allBytes = 257 + 65_536 + 16;
   for (const [charged, hostBytes, factor] of [
     [3 * allBytes, 3 * allBytes, 3],
-    [1000 * allBytes, 1000 * allBytes, 64],
+    [100 * allBytes, 100 * allBytes, 64],
     [0, 409_600_000, 1],
   ] as const) {
     it(`count ${factor} times if their control group has ${charged} bytes`, () => {

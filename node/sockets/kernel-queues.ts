@@ -45,8 +45,10 @@ export function observeKernelQueues(
       return (hostBytes > limits.quietHostBytes && readGroupBytes()) || hostBytes;
     },
     listQueues: () => {
+      // The smaller figure omits bursts that the table can have missed.
+      const beforeBytes = readGroupBytes();
       const table = read('/proc/self/net/tcp') + read('/proc/self/net/tcp6');
-      return parseQueues(table, ports, readGroupBytes());
+      return parseQueues(table, ports, Math.min(beforeBytes, readGroupBytes()));
     },
   };
 }
@@ -60,19 +62,56 @@ export function parseQueues(
   ports: readonly number[],
   chargedBytes = 0,
 ): KernelQueue[] {
-  let allBytes = 0;
-  const found = table.split('\n').flatMap((line) => {
-    if (line.includes(emptyQueues)) return [];
-    const [, local = '', , state, queues = '', timer = '', , , , inode] = line.trim().split(/ +/);
-    const bytes = parseHex(queues.slice(0, 8)) + parseHex(queues.slice(9));
-    if (state === listeningState || Number.isNaN(bytes)) return [];
-    allBytes += bytes;
-    if (!ports.includes(parseHex(local.slice(-4)))) return [];
-    return { inode: Number(inode), bytes, isStalled: timer.startsWith(zeroWindowTimer) };
-  });
-  const factor = Math.min(Math.max(1, chargedBytes / allBytes), limits.kernelOverheadMax);
-  return found.map((queue) => ({ ...queue, bytes: queue.bytes * factor }));
+  const { idle = [], busy = [] } = Object.groupBy(table.split('\n'), (line) =>
+    line.includes(emptyQueues) ? 'idle' : 'busy',
+  );
+  const isClient = ({ port }: SocketRow): boolean => ports.includes(port);
+  const all = busy.flatMap(parseRow);
+  const clients = all.filter(isClient);
+  const factor = Math.min(
+    Math.max(1, chargedBytes / (sumBytes(all) || 1)),
+    limits.kernelOverheadMax,
+  );
+  const queues = clients.map(({ inode, bytes, isStalled }) => ({
+    inode,
+    bytes: bytes * factor,
+    isStalled,
+  }));
+  const otherBytes = (sumBytes(all) - sumBytes(clients)) * limits.otherOverheadMax;
+  const hiddenBytes = chargedBytes - sumBytes(queues) - otherBytes;
+  if (hiddenBytes <= limits.hiddenBytesMin) return queues;
+  return [...queues, ...chargeIdle(idle.flatMap(parseRow).filter(isClient), hiddenBytes)];
 }
+
+/** Segments behind a gap are in no queue. Much memory of them needs many connections, so those addresses get most of it. */
+function chargeIdle(rows: readonly SocketRow[], hiddenBytes: number): KernelQueue[] {
+  const open = rows.filter(({ inode }) => inode !== 0);
+  const groups = [...Map.groupBy(open, ({ remoteHost }) => remoteHost).values()];
+  const shareBytes = hiddenBytes / groups.reduce((sum, { length }) => sum + length ** 2, 0);
+  return groups.flatMap((group) =>
+    group.map(({ inode }) => ({ inode, bytes: shareBytes * group.length, isStalled: false })),
+  );
+}
+
+interface SocketRow extends KernelQueue {
+  readonly port: number;
+  readonly remoteHost: string;
+}
+
+/** Returns nothing for headings and listeners. */
+function parseRow(line: string): SocketRow[] {
+  const [, local = '', remote = '', state, queues = '', timer = '', , , , inode] = line
+    .trim()
+    .split(/ +/);
+  const bytes = parseHex(queues.slice(0, 8)) + parseHex(queues.slice(9));
+  if (state === listeningState || Number.isNaN(bytes)) return [];
+  const isStalled = timer.startsWith(zeroWindowTimer);
+  const port = parseHex(local.slice(-4));
+  return [{ inode: Number(inode), bytes, isStalled, port, remoteHost: remote.slice(0, -5) }];
+}
+
+export const sumBytes = (queues: readonly KernelQueue[]): number =>
+  queues.reduce((sum, { bytes }) => sum + bytes, 0);
 
 const parseHex = (text: string): number => Number(`0x${text}`);
 

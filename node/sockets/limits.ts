@@ -3,6 +3,10 @@ export const limits = {
   quietHostBytes: 16 * 2 ** 20,
   /** Memory for each waiting byte of a socket. More: memory that is in no queue makes the node disconnect ordinary clients. */
   kernelOverheadMax: 64,
+  /** The same for the sockets of peers and metrics. More: a few unread pages can hide other memory. */
+  otherOverheadMax: 3,
+  /** Above this, memory outside of all queues counts for idle connections. Less: more scans must parse their lines. */
+  hiddenBytesMin: 16 * 2 ** 20,
   /**
    * Length of one read, as in the streams of Node.js. Larger: pipelined commands arrive in fewer,
    * longer chunks.
