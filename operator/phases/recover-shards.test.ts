@@ -51,6 +51,33 @@ describe('shards with stored copies', () => {
     await world.settle();
   };
 
+  for (const lacksLease of [false, true]) {
+    it(`outwait a long log ${lacksLease ? 'without' : 'with'} their Lease, also with Reset`, async () => {
+      await start(3, 'Reset');
+      const { tools } = world;
+      let isSilent = false;
+      const fetchReplicas: typeof tools.fetchReplicas = async (target) => {
+        const answer = isSilent ? undefined : await tools.fetchReplicas(target);
+        return (
+          answer && { ...answer, replicas: answer.replicas.map(({ storedCopy: _, ...one }) => one) }
+        );
+      };
+      world.tools = { ...tools, fetchReplicas };
+      for (const node of nodes) world.kubernetes.restartContainer(node);
+      if (lacksLease) {
+        const { Lease } = resourceTypes;
+        world.api.objects.delete(Lease, world.get(Lease, 'demo-shard-0') as never);
+      }
+      await world.passMinutes(12);
+      isSilent = true;
+      await world.reconcile();
+      world.tools = tools;
+      await world.passMinutes(1);
+      expect(world.kubernetes.copies.losses).to.deep.equal([]);
+      expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
+    });
+  }
+
   for (const paused of [false, true]) {
     it(`${paused ? 'wait in a pause' : 'continue'} although the spec is invalid`, async () => {
       await start(3);

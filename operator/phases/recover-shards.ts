@@ -18,6 +18,7 @@ import { isNewCluster } from '../plan/current-assignments.ts';
 import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
+import { findReadingNodes } from '../plan/reading-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { makesClaims, usesVolume } from '../specs/volumes.ts';
@@ -32,6 +33,7 @@ interface Recovered {
 
 interface VolumeReports {
   readonly answers: readonly NodeReplicas[];
+  readonly reading: ReadonlySet<string>;
   /** By node: milliseconds since the number of shards that it has read from its volume changed. No answer counts as 0 shards. */
   readonly unchangedMs: ReadonlyMap<string, number>;
 }
@@ -46,7 +48,8 @@ export async function recoverShards(context: Context): Promise<void> {
     const answer = node.pod && (await fetchReplicasOf(context, node));
     if (answer !== undefined) answers.push(answer);
   });
-  const reports = { answers, unchangedMs: measureReports(context, answers) };
+  const reading = findReadingNodes(context, answers);
+  const reports = { answers, reading, unchangedMs: measureReports(context, answers) };
   const recovered: Recovered[] = [];
   await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
     if (findings.livingShards.has(loss.shard) || findings.answeringEligible.has(loss.shard)) return;
@@ -102,7 +105,7 @@ function measureReports(context: Context, answers: readonly NodeReplicas[]): Map
 function planShard(
   context: Context,
   loss: Loss,
-  { answers, unchangedMs }: VolumeReports,
+  { answers, reading, unchangedMs }: VolumeReports,
 ): Recovery {
   const { observed, resolved, acceptance, cluster, tools, nowMs } = context;
   const content = observed.shards.get(loss.shard)?.content;
@@ -123,15 +126,20 @@ function planShard(
   };
   const lossMs = measureMs('loss', '');
   const silent = [...unchangedMs].filter(([node]) => !copies.has(node));
-  const silentMs = new Map(silent.map(([node, forMs]) => [node, Math.min(forMs, lossMs)]));
+  const silentMs = new Map(
+    silent.map(([node, forMs]) => [node, reading.has(node) ? 0 : Math.min(forMs, lossMs)]),
+  );
   const { totalLoss } = resolved;
+  const isAccepted = acceptance.shards.has(loss.shard);
+  const unread = unreadVolumes({ content, copies });
+  // The wait also begins again after a fault that has forced `Hold`.
+  const waitedMs = measureMs('volumes', `${totalLoss} lacks ${unread}`);
   const recovery = planRecovery({
     ...{ content, copies, silentMs, totalLoss },
     failingDisks: context.figures && nodesWithFailingDisks(context.figures),
-    isAccepted: acceptance.shards.has(loss.shard),
+    isAccepted,
     givenUpWriters: acceptance.writers,
-    // The wait also begins again after a fault that has forced `Hold`.
-    waitedMs: measureMs('volumes', `${totalLoss} lacks ${unreadVolumes({ content, copies })}`),
+    waitedMs: !isAccepted && unread.some((node) => reading.has(node)) ? 0 : waitedMs,
   });
   if (recovery.kind !== 'recover' || !mayStillServe(context, loss, content)) return recovery;
   if (sameMember(content.recoverFrom, recovery.copy.member)) return recovery;

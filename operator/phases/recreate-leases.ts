@@ -21,6 +21,7 @@ import {
 } from '../plan/plan-recreated-lease.ts';
 import { planStoredLease } from '../plan/plan-stored-lease.ts';
 import { cannotStartNode, mayRun } from '../plan/pod-health.ts';
+import { findReadingNodes } from '../plan/reading-nodes.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -206,11 +207,8 @@ function planWithVolumes(
 }
 
 /** True if the volume of a node is not read yet, unless a person or `totalLoss` gives it up. */
-function isWaitingForVolumes(
-  { observed, cluster, tools, nowMs, acceptance, resolved, findings }: Context,
-  shard: number,
-  answers: readonly Holder[],
-): boolean {
+function isWaitingForVolumes(context: Context, shard: number, answers: readonly Holder[]): boolean {
+  const { observed, cluster, tools, nowMs, acceptance, resolved, findings } = context;
   if (acceptance.shards.has(shard)) return false;
   const unread = observed.nodes.filter(
     ({ name, pod }) =>
@@ -224,7 +222,12 @@ function isWaitingForVolumes(
   const state = `${epoch} lacks ${names}`;
   const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
   if (unread.length === 0) return false;
-  if (nowMs - sinceMs >= limits.volumesMs) {
+  const reports = answers.map(({ member, replica }) => ({
+    node: member.node,
+    replicas: [replica],
+  }));
+  const reading = findReadingNodes(context, reports);
+  if (nowMs - sinceMs >= limits.volumesMs && !names.some((name) => reading.has(name))) {
     if (resolved.totalLoss === 'Reset') return false;
     findings.lostShards.add(shard);
     findings.heldShards.add(shard);
