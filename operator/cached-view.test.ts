@@ -77,6 +77,29 @@ describe('the caches of the operator', () => {
     }).timeout(30_000);
   }
 
+  it('leave out a namespace while it refuses a list, and serve the others', async () => {
+    await using world = await World.start();
+    world.create();
+    world.api.setFault(({ resource, namespace }) =>
+      namespace === 'deleted' || (namespace === 'default' && resource === Pod)
+        ? { code: 403 }
+        : undefined,
+    );
+    const connection = kubeconfigTextConnection(world.api.kubeconfig());
+    using _closing = { [Symbol.dispose]: () => connection.close() };
+    const change = Promise.withResolvers<string>();
+    await using view = new CachedView({
+      client: new KubernetesClient({ connection }),
+      namespaces: ['default', 'deleted', 'other'],
+      ...{ onChange: change.resolve, onPod: () => {}, onError: () => {} },
+    });
+    expect(await Promise.race([change.promise, view.ready()])).to.equal(undefined);
+    expect(view.clusters()).to.deep.equal([]);
+    world.api.setFault(() => undefined);
+    expect(await change.promise).to.equal('default/demo');
+    expect(view.clusters()).to.have.length(1);
+  });
+
   for (const cluster of [undefined, 'other']) {
     it(`drop an object from its cluster if its label becomes ${cluster}`, async () => {
       await using world = await World.start();

@@ -56,26 +56,42 @@ export interface CachedViewOptions {
   onChange(key: string): void;
   /** Called for every state of a pod, including the last one. */
   onPod(pod: Pod): void;
-  onError(resource: Resource, error: Error): void;
+  /** `name`: that of the list, as in `awaited`. */
+  onError(resource: Resource, error: Error, name: string): void;
 }
+
+/** The objects of one type, in one namespace or in all. */
+interface Cache {
+  readonly name: string;
+  readonly resource: Resource;
+  readonly namespace: string | undefined;
+  readonly informer: Informer<KubernetesObject>;
+  /** After a refusal, the informer tries again. */
+  state: 'empty' | 'refused' | 'filled';
+}
+
+const isLeftOut = ({ state, resource }: Cache): boolean =>
+  state === 'refused' && optionalResources.includes(resource);
+
+const isAwaited = (cache: Cache): boolean => cache.state !== 'filled' && !isLeftOut(cache);
+
+const scopesOf = ({ namespaces }: CachedViewOptions): readonly (string | undefined)[] =>
+  namespaces.length > 0 ? namespaces : [undefined];
 
 export class CachedView implements View, AsyncDisposable {
   /** One informer for each namespace, or one for all of them. */
   readonly #informers = new Map<Resource, Informer<KubernetesObject>[]>();
   readonly #options: CachedViewOptions;
-  /** Resolves for each optional type that the API server does not list. */
-  readonly #refusals = new Map(
-    optionalResources.map((resource) => [resource, Promise.withResolvers<void>()]),
-  );
-  /** The types that it does not list now. Their informers try again. */
-  readonly #refused = new Set<Resource>();
-  /** The types whose caches are filled. */
-  readonly #filled = new Set<Resource>();
+  readonly #caches: Cache[] = [];
+  readonly #ready = Promise.withResolvers<void>();
+  /** Namespaces that lack a list, with their changed clusters. A reconcile would miss objects. Undefined: all namespaces. */
+  readonly #incomplete: Map<string | undefined, Set<string>>;
   /** Objects of a cluster by name. Without this index each reconcile would search all objects. */
   readonly #index = new Map<string, Map<string, KubernetesObject>>();
 
   constructor(options: CachedViewOptions) {
     this.#options = options;
+    this.#incomplete = new Map(scopesOf(options).map((namespace) => [namespace, new Set()]));
     for (const resource of customResources) this.#startInformers(resource, undefined);
     for (const resource of ownedResources) {
       this.#startInformers(resource, `${labelNames.managedBy}=${managedBy}`);
@@ -83,35 +99,30 @@ export class CachedView implements View, AsyncDisposable {
     this.#startInformers(Node, undefined);
   }
 
-  /** Resolves when the required caches are filled. The first reconcile must wait for that. */
-  async ready(): Promise<void> {
-    await Promise.all(
-      [...this.#informers.keys()].map((resource) => {
-        const lists = Promise.all((this.#informers.get(resource) ?? []).map(({ ready }) => ready));
-        const refusal = this.#refusals.get(resource)?.promise;
-        return refusal === undefined ? lists : Promise.race([lists, refusal]);
-      }),
-    );
+  /**
+   * Resolves when the caches are filled. The first reconcile must wait for that. It doesn't wait for a namespace
+   * that refuses lists while others work, because somebody can have deleted it together with its Role.
+   */
+  ready(): Promise<void> {
+    return this.#ready.promise;
   }
 
-  /** The plural names of the types for which `ready` waits. */
+  /** The names of the missing lists. */
   get awaited(): readonly string[] {
-    return [...this.#informers.keys()]
-      .filter((resource) => !this.#filled.has(resource) && !this.#refused.has(resource))
-      .map(({ plural }) => plural);
+    return this.#caches.filter(isAwaited).map(({ name }) => name);
   }
 
   /** Milliseconds since the last message of the API server, on the quietest required watch. */
   ageMs(): number {
-    const informers = [...this.#informers.keys()]
-      .filter((resource) => !this.#refused.has(resource))
-      .flatMap((resource) => this.#informers.get(resource) ?? []);
-    return Math.max(...informers.map((informer) => informer.ageMs()));
+    const required = this.#caches.filter((cache) => !isLeftOut(cache));
+    return Math.max(...required.map(({ informer }) => informer.ageMs()));
   }
 
   /** Some can be an `OversizedObject`. */
   clusters(): readonly KubernetesObject[] {
-    return (this.#informers.get(RDbCluster) ?? []).flatMap((one) => one.list());
+    return (this.#informers.get(RDbCluster) ?? [])
+      .flatMap((one) => one.list())
+      .filter(({ metadata }) => !this.#incomplete.has(metadata.namespace));
   }
 
   async get(resource: Resource, { namespace, name }: ObjectKey) {
@@ -140,40 +151,55 @@ export class CachedView implements View, AsyncDisposable {
   }
 
   #startInformers(resource: Resource, labelSelector: string | undefined): void {
-    const { client, namespaces } = this.#options;
-    const scopes = resource.namespaced && namespaces.length > 0 ? namespaces : [undefined];
-    const informers = scopes.map(
-      (namespace) =>
-        new Informer<KubernetesObject>({
-          client,
-          resource,
-          selection: { namespace, labelSelector },
-          objectBound: resource.namespaced ? objectBound : hostBound,
-          onEvent: (event) => this.#handleEvent(resource, event),
-          onError: (error) => this.#handleError(resource, error),
-        }),
-    );
-    this.#informers.set(resource, informers);
-    void Promise.all(informers.map(({ ready }) => ready)).then(() => {
-      this.#filled.add(resource);
-      this.#refused.delete(resource);
+    const scopes = resource.namespaced ? scopesOf(this.#options) : [undefined];
+    const informers = scopes.map((namespace) => {
+      const informer = new Informer<KubernetesObject>({
+        client: this.#options.client,
+        resource,
+        selection: { namespace, labelSelector },
+        objectBound: resource.namespaced ? objectBound : hostBound,
+        onEvent: (event) => this.#handleEvent(resource, event),
+        onError: (error) => this.#handleError(cache, error),
+      });
+      const name = resource.plural + (scopes.length > 1 ? ` in ${namespace}` : '');
+      const cache: Cache = { name, resource, namespace, informer, state: 'empty' };
+      this.#caches.push(cache);
+      void informer.ready.then(() => this.#setState(cache, 'filled'));
+      return informer;
     });
+    this.#informers.set(resource, informers);
   }
 
-  #handleError(resource: Resource, error: Error): void {
-    const refusal = this.#refusals.get(resource);
-    if (refusal !== undefined && error instanceof KubernetesError) {
-      if (error.status === 403 || error.status === 404) {
-        this.#refused.add(resource);
-        refusal.resolve();
-      }
+  #handleError(cache: Cache, error: Error): void {
+    const { resource, name, state } = cache;
+    const isRefusal = error instanceof KubernetesError && [403, 404].includes(error.status ?? 0);
+    if (isRefusal && (state === 'empty' || optionalResources.includes(resource))) {
+      this.#setState(cache, 'refused');
     }
-    this.#options.onError(resource, error);
+    this.#options.onError(resource, error, name);
+  }
+
+  #setState(cache: Cache, state: Cache['state']): void {
+    cache.state = state;
+    const { namespace } = cache;
+    if (!this.#caches.some((one) => one.namespace === namespace && isAwaited(one))) {
+      const changed = this.#incomplete.get(namespace) ?? [];
+      this.#incomplete.delete(namespace);
+      for (const key of changed) this.#options.onChange(key);
+    }
+    const hasNamespace = this.#incomplete.size < new Set(scopesOf(this.#options)).size;
+    if (hasNamespace && this.#caches.every((one) => one.state !== 'empty')) this.#ready.resolve();
+  }
+
+  #reportChange(key: string): void {
+    const postponed = this.#incomplete.get(key.split('/')[0]);
+    if (postponed === undefined) this.#options.onChange(key);
+    else postponed.add(key);
   }
 
   #handleEvent(resource: Resource, event: InformerEvent<KubernetesObject>): void {
     const { object } = event;
-    const { onChange, onPod } = this.#options;
+    const { onPod } = this.#options;
     if (resource === Node) {
       this.#handleHostEvent(event);
       return;
@@ -187,12 +213,12 @@ export class CachedView implements View, AsyncDisposable {
     // Otherwise the former cluster would keep the last state of this object forever.
     if (formerKey !== undefined && formerKey !== key) {
       this.#updateIndex(resource, formerKey, { kind: 'deleted', object });
-      onChange(formerKey);
+      this.#reportChange(formerKey);
     }
     if (key === undefined) return;
     if (resource !== RDbCluster) this.#updateIndex(resource, key, event);
     if (event.kind === 'put' && event.before !== undefined && isSame(event.before, object)) return;
-    onChange(key);
+    this.#reportChange(key);
   }
 
   #updateIndex(
@@ -220,7 +246,7 @@ export class CachedView implements View, AsyncDisposable {
       for (const pod of informer.list()) {
         const key = clusterKey(resourceTypes.Pod, pod);
         if (key !== undefined && (pod as Pod).spec?.nodeName === object.metadata.name) {
-          this.#options.onChange(key);
+          this.#reportChange(key);
         }
       }
     }

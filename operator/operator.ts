@@ -90,7 +90,7 @@ export class Operator implements AsyncDisposable {
       namespaces: options.watchNamespaces,
       onChange: (key) => this.#queue.addAfter(key, limits.coalesceMs),
       onPod: (pod) => this.#tools.history.recordPod(pod),
-      onError: (resource, error) => this.#logWatchError(resource, error),
+      onError: (resource, error, name) => this.#logWatchError(resource, error, name),
     });
     this.#figures = new FiguresCollector({
       tools: this.#tools,
@@ -124,9 +124,9 @@ export class Operator implements AsyncDisposable {
   /** Returns the reason why a rollout of the operator should wait. A standby is ready, too. */
   unready(): string | undefined {
     if (this.#isCacheFilled) return undefined;
-    const lists = this.#view.awaited.map((plural) => {
-      const error = this.#watchErrors.get(plural)?.error;
-      return error === undefined ? plural : `${plural} (${error})`;
+    const lists = this.#view.awaited.map((name) => {
+      const error = this.#watchErrors.get(name)?.error;
+      return error === undefined ? name : `${name} (${error})`;
     });
     return `waiting for the first lists from the API server: ${lists.join(', ')}`;
   }
@@ -145,18 +145,18 @@ export class Operator implements AsyncDisposable {
    * Logs a repeated error only once in a while, since watches retry by themselves. If a permission
    * is missing, they retry forever.
    */
-  #logWatchError(resource: Resource, cause: Error): void {
+  #logWatchError(resource: Resource, cause: Error, name: string): void {
     const { log, scheduler } = this.#options;
     const { plural } = resource;
     const error = watchErrorText(resource, cause);
-    const last = this.#watchErrors.get(plural);
+    const last = this.#watchErrors.get(name);
     const nowMs = scheduler.nowMs();
     const again = last?.error === error && nowMs - last.atMs < limits.watchErrorAgainMs;
     if (again) {
       log.debug({ plural, error }, 'watch');
       return;
     }
-    this.#watchErrors.set(plural, { error, atMs: nowMs });
+    this.#watchErrors.set(name, { error, atMs: nowMs });
     log.warn({ plural, error }, 'watch');
   }
 
