@@ -105,6 +105,7 @@ export function applyHint(known: Topology, { shard, node, grpc }: LeaderAddress)
   const before = findShard(known.shards, shard);
   if (before === undefined || grpc === undefined) return known;
   const address = formatAddress(grpc);
+  if (before.leader === node && leaderAddress(known, shard) === address) return known;
   const nodes = known.nodes.some(({ name }) => name === node)
     ? known.nodes.map((one) => (one.name === node ? { ...one, grpc: address } : one))
     : [...known.nodes, { ...unknownNode, name: node, grpc: address }];

@@ -63,7 +63,9 @@ export class TopologyFollower {
   }
 
   applyHint(leader: LeaderAddress): void {
-    if (this.#current !== undefined) this.#publish(applyHint(this.#current, leader));
+    // Each operation of a batch brings the same hint.
+    const next = this.#current && applyHint(this.#current, leader);
+    if (next !== undefined && next !== this.#current) this.#publish(next);
   }
 
   /**
