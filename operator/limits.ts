@@ -287,8 +287,8 @@ export const limits = {
   proposedMovesMax: 100,
   /** For the estimated time of moves, until a speed was measured. */
   moveBytesPerSecond: 50 * 1024 ** 2,
-  /** Size of a node's answer about its replicas: 1,024 shards of less than 1 KiB each. */
-  replicasBytesMax: 1024 ** 2,
+  /** Size of a node's answer about its replicas: 1,024 shards of less than 3 KiB each, with long names and many stored copies. */
+  replicasBytesMax: 3 * 1024 ** 2,
   replicasTimeoutMs: 2_000,
   /**
    * Part of a node's memory budget above which the node counts as full. A node with long values
