@@ -53,6 +53,7 @@ describe('the operator as a process', () => {
       random: () => 0.5,
       randomHex: (bytes) => '0123456789abcdef'.repeat(bytes / 8),
       fetchFigures: async () => undefined,
+      fetchReplicas: world.tools.fetchReplicas,
       onLost: (reason) => {
         throw new Error(`lost: ${reason}`);
       },

@@ -183,6 +183,10 @@ export interface Findings {
   readonly outdatedShards: Set<number>;
   /** Shards that seem lost, although a member of their in-sync set answers. */
   readonly livingShards: Set<number>;
+  /** Ready nodes that have not answered the check of the Leases. */
+  readonly silentNodes: Set<string>;
+  /** Shards without a Lease that have restarted empty, with the node that still leads their data. */
+  readonly forkedShards: Map<number, string>;
   /** Shards whose Lease was deleted. */
   readonly shardsWithoutLease: Set<number>;
   /** Names of nodes that must answer before a missing Lease can be created again. */
@@ -230,6 +234,8 @@ export function newFindings(): Findings {
     awaitedVolumes: new Map(),
     outdatedShards: new Set(),
     livingShards: new Set(),
+    silentNodes: new Set(),
+    forkedShards: new Map(),
     shardsWithoutLease: new Set(),
     unansweredNodes: new Set(),
     replacement: { kind: 'done' },

@@ -110,6 +110,36 @@ describe('Leases that were set back to an older state', () => {
     expect(content()).to.deep.include({ leader, generation: latest.generation });
   });
 
+  it('restart no shard for a minute while ready nodes, which can have its data, are silent', async () => {
+    restore('demo-shard-');
+    const old = content();
+    world.silent = true;
+    await world.reconcile();
+    world.offsetMs += limits.unhealthyAfterMs / 2;
+    await world.reconcile();
+    expect(content()).to.deep.equal(old);
+    world.offsetMs += limits.unhealthyAfterMs;
+    await world.reconcile();
+    expect(content().generation).to.equal(old.generation + 1);
+  });
+
+  it('keep the data of a leader after its shard has also restarted on another node', async () => {
+    const leader = { node: 'demo-2', incarnation: 'a'.repeat(16) };
+    const latest = { ...content(), generation: 1, epoch: 9, leader, inSync: [leader] };
+    report(content(), true);
+    const restarted = world.answers.get('demo-0') ?? expect.fail();
+    world.api.objects.delete(Lease, world.get(Lease, 'demo-shard-0') as never);
+    report(latest, true);
+    world.answers.set('demo-0', restarted);
+    await reconcileTwice();
+    expect(world.find(Lease, 'demo-shard-0')).to.equal(undefined);
+    expect(world.condition('Degraded')?.message).to.contain('demo-2 still serves');
+    world.kubernetes.restartContainer('demo-0');
+    report(latest, true);
+    await world.reconcile();
+    expect(content()).to.deep.include({ leader, generation: 1 });
+  });
+
   it('are not confused with an old cache', async () => {
     report();
     const view: View = {

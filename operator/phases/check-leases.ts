@@ -14,7 +14,7 @@ import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { listLeases } from './confirm-survival.ts';
 
-/** Fills `outdatedShards`, `livingShards` and `answeringEligible` of the findings. */
+/** Fills `outdatedShards`, `livingShards`, `silentNodes` and `answeringEligible` of the findings. */
 export async function checkLeases(context: Context): Promise<void> {
   const { observed, findings, cluster, tools, nowMs } = context;
   const { history } = tools;
@@ -26,6 +26,7 @@ export async function checkLeases(context: Context): Promise<void> {
     const isAsked = losses.length > 0 ? mayRun(node.pod) : isReady(node.pod);
     const answer = isAsked ? await fetchReplicasOf(context, node) : undefined;
     if (answer !== undefined) answers.push(answer);
+    else if (isReady(node.pod)) findings.silentNodes.add(node.name);
   });
   const hasAnswered = (member: Member) => answers.some((answer) => sameMember(member, answer));
   for (const { shard, hasEligible } of losses) {

@@ -14,6 +14,7 @@ import { ApiError, eachBounded } from '../object-api.ts';
 import { type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
+  findForkedLeader,
   type Holder,
   planRecreatedLease,
   type RecreatedLease,
@@ -127,6 +128,12 @@ async function recreateLease(
   // The next answers will show whether the split was committed.
   if (state === 'Splitting' || (state === 'Parent' && split?.parent === undefined)) return;
   const answers = replies.flatMap((reply) => (reply === undefined ? [] : holderOf(reply, shard)));
+  const forkedLeader = findForkedLeader(answers);
+  if (forkedLeader !== undefined && !acceptance.shards.has(shard)) {
+    findings.lostShards.add(shard);
+    findings.forkedShards.set(shard, forkedLeader);
+    return;
+  }
   const lastKnown = tools.history.lastKnownShard(cluster.metadata.uid, shard);
   const inMemory =
     state === 'Parent'

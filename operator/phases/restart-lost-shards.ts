@@ -1,6 +1,7 @@
 /** Restarts shards that have lost every copy, with empty data (rule: loss-assumed). */
 import {
   formatShardLease,
+  memberText,
   parseShardLease,
   type ShardLeaseContent,
   sameMember,
@@ -25,7 +26,9 @@ export async function restartLostShards(context: Context): Promise<void> {
     findings.lostShards.add(loss.shard);
     if (findings.recoveringShards.has(loss.shard)) continue;
     const verdict = decideRestart(context, loss);
-    if (verdict === 'now') dueLosses.push(loss);
+    const isDoubtful = awaitsSilentNodes(context, loss);
+    if (verdict === 'now' && isDoubtful) requestRecheck(findings, limits.failoverSettledMs);
+    else if (verdict === 'now') dueLosses.push(loss);
     else if (verdict === 'held') findings.heldShards.add(loss.shard);
     else requestRecheck(findings, loss.dueMs - nowMs);
   }
@@ -35,6 +38,21 @@ export async function restartLostShards(context: Context): Promise<void> {
     else requestRecheck(findings, limits.failoverSettledMs);
   });
 }
+
+/**
+ * After a restore of etcd, only the answer of another node shows that the data has moved there. DNS often fails
+ * just then. The wait has a limit, because a NetworkPolicy can keep the operator from all nodes.
+ */
+function awaitsSilentNodes(context: Context, { shard, nodes }: Loss): boolean {
+  const { findings, observed, acceptance, tools, nowMs } = context;
+  const content = observed.shards.get(shard)?.content;
+  const sinceMs = content ? tools.history.firstNoticedMs(lossFact(shard, content), nowMs) : nowMs;
+  if (acceptance.shards.has(shard) || nowMs - sinceMs >= limits.unhealthyAfterMs) return false;
+  return [...findings.silentNodes].some((node) => !nodes.includes(node));
+}
+
+const lossFact = (shard: number, { inSync }: ShardLeaseContent): string =>
+  `shard ${shard} has lost ${inSync.map(memberText)}`;
 
 /** True if no stored copy continues, but an eligible replica can. Such a shard must not restart empty. */
 export const needsEligible = ({ findings }: Context, { shard, hasEligible }: Loss): boolean =>
@@ -137,7 +155,9 @@ async function restartShard(context: Context, { shard }: Loss): Promise<void> {
   const { lease, content, loss, observed } = confirmed;
   const next = nextGeneration(content, loss, observed, tools.nowMs());
   const noRecovery = { [annotations.recoveredGeneration]: null };
-  if (await writeShard(context, lease, next, noRecovery)) findings.lostShards.delete(shard);
+  if (!(await writeShard(context, lease, next, noRecovery))) return;
+  findings.lostShards.delete(shard);
+  tools.history.forgetFact(lossFact(shard, content));
 }
 
 /** Moves ready nodes to the front of the assignment, because its first node takes a free Lease. */

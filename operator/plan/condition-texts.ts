@@ -59,6 +59,13 @@ export function outdatedLeasesText({ findings, cluster }: Context): string {
   );
 }
 
+export function forkedText({ findings: { forkedShards } }: Context): string {
+  return (
+    `Shards ${rangesText([...forkedShards.keys()])} have restarted empty, but ${namesText([...new Set(forkedShards.values())])} still serves ` +
+    `their data. Keep that pod, and read "After a restore of etcd" in docs/runbook.md`
+  );
+}
+
 export function heldText(context: Context): string {
   const { heldShards, heldCopies, heldEligible, missingVolumes } = context.findings;
   const empty = [...heldShards].filter(

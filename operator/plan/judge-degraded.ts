@@ -14,6 +14,7 @@ import {
   blockedCopiesText,
   faultText,
   foreignVolumesText,
+  forkedText,
   heldText,
   nodesText,
   outdatedLeasesText,
@@ -42,6 +43,7 @@ export function judgeDegraded(
   if (findings.outdatedShards.size > 0) {
     faults.push(['LeasesOutdated', outdatedLeasesText(context)]);
   }
+  if (findings.forkedShards.size > 0) faults.push(['LeasesLost', forkedText(context)]);
   if (findings.heldShards.size > 0) faults.push(['DataLossHeld', heldText(context)]);
   if (findings.shardsWithoutLease.size > 0) faults.push(['LeasesLost', leasesText(context)]);
   if (observed.unreadable.length > 0) {

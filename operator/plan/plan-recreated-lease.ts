@@ -87,6 +87,18 @@ export function planRecreatedLease({
   return { epoch, generation, leader: undefined, inSync: [], isLost: true };
 }
 
+/**
+ * Returns a node that leads an earlier generation, without an earlier epoch. That only happens if the shard has
+ * restarted empty because of a restored Lease (rule: restored-lease-trusted). No Lease fits both histories.
+ */
+export function findForkedLeader(answers: readonly Holder[]): string | undefined {
+  const isOvertaken = ({ generation, epoch }: ReplicaState): boolean =>
+    answers.some(({ replica }) => replica.generation > generation && replica.epoch <= epoch);
+  return answers.find(
+    ({ replica }) => replica.leading && replica.generation > 0 && isOvertaken(replica),
+  )?.member.node;
+}
+
 function leaderAndFollowers(
   { member: leader, replica }: Holder,
   holders: readonly Holder[],
