@@ -154,6 +154,7 @@ describe('the gRPC server', () => {
     await once(second, 'connect');
     const third = connect(harness.server.port, '127.0.0.1');
     await once(third, 'close');
+    expect(harness.countRefusals()).to.equal(1);
     second.destroy();
     expect(await get()).to.include({ found: false });
   });
@@ -212,6 +213,7 @@ describe('the gRPC server', () => {
         connectionsMax: 1,
         callBytesMax: 1,
         onCutOff: () => undefined,
+        onRefused: () => undefined,
         onFault: () => undefined,
       });
     } catch (error) {

@@ -85,6 +85,8 @@ export interface GrpcOptions {
   readonly spare?: CallMemoryOptions['spare'];
   /** Called when a call was cut off because it waited for its client. */
   readonly onCutOff: () => void;
+  /** Called when a new connection has found no place. */
+  readonly onRefused: () => void;
   /** Called for unexpected errors in a call, to log them. The client gets INTERNAL. */
   readonly onFault: (fault: unknown) => void;
 }
@@ -278,7 +280,7 @@ async function startListeners(
     readonly tls: TlsAcceptor | undefined;
     readonly places: ConnectionPlaces;
   },
-  { host, port }: GrpcOptions,
+  { host, port, onRefused }: GrpcOptions,
 ): Promise<Listeners> {
   return await Listeners.open({
     host,
@@ -287,6 +289,8 @@ async function startListeners(
     sockets: { noDelay: true, pauseOnConnect: true, highWaterMark: tunnelBufferBytes },
     onConnection: (socket) => {
       if (!places.admitConnection(socket)) {
+        // Without an address, the client has already reset the connection.
+        if (socket.remoteAddress !== undefined) onRefused();
         socket.destroy();
         return;
       }

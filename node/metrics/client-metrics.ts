@@ -45,7 +45,7 @@ export const clientMetrics: readonly MetricDefinition[] = [
   }),
   threadCounter('connectionsRefused', {
     name: 'rdb_connections_refused_total',
-    help: 'RESP connections that were refused because of RDB_CONNECTIONS_MAX or full memory.',
+    help: 'RESP and gRPC connections that were refused because of their limits or full memory.',
   }),
   {
     name: 'rdb_failed_logins_total',

@@ -289,6 +289,7 @@ class DataThread {
         callBytesMax: bounds.callBytes,
         spare,
         onCutOff: () => row.add('slowConsumers', 1),
+        onRefused: () => row.add('connectionsRefused', 1),
         onUnrecorded: endThread,
         onFault: (fault) =>
           faultLog.writeLine('error', 'a gRPC call failed inside the node', fault),

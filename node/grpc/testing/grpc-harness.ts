@@ -33,6 +33,7 @@ export interface GrpcHarness extends AsyncDisposable {
   readonly batches: Batches;
   readonly sessions: (shard: number) => Sessions;
   readonly faults: unknown[];
+  countRefusals(): number;
   /** Faults that would have ended a real process. */
   readonly unrecorded: readonly unknown[];
   /** Hand-overs that clients have requested. */
@@ -64,6 +65,7 @@ export async function startGrpcHarness(
   } = {},
 ): Promise<GrpcHarness> {
   const faults: unknown[] = [];
+  let refusals = 0;
   const unrecorded: unknown[] = [];
   const tables = new Map<number, Sessions>();
   const sessions = (shard: number): Sessions => {
@@ -121,6 +123,7 @@ export async function startGrpcHarness(
     connectionsMax,
     callBytesMax,
     onCutOff: () => undefined,
+    onRefused: () => refusals++,
     onFault: (fault) => faults.push(fault),
   });
   const address = `127.0.0.1:${server.port}`;
@@ -135,6 +138,7 @@ export async function startGrpcHarness(
     batches,
     sessions,
     faults,
+    countRefusals: () => refusals,
     unrecorded,
     handOvers,
     moves,

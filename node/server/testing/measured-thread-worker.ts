@@ -49,6 +49,7 @@ const grpc = await startGrpcServer({
   connectionsMax: 1000,
   callBytesMax: 256 * 2 ** 20,
   onCutOff: () => undefined,
+  onRefused: () => undefined,
   onFault: () => undefined,
 });
 
