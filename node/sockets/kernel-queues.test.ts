@@ -36,7 +36,7 @@ describe('the queues of the kernel', () => {
     [100 * allBytes, 100 * allBytes, 64],
     [0, 409_600_000, 1],
   ] as const) {
-    it(`count ${factor} times if their control group has ${charged} bytes`, () => {
+    it(`count up to ${factor} times if their control group has ${charged} bytes`, () => {
       const files = new Map([
         ['/proc/self/smaps', 'KernelPageSize: 4 kB'],
         ['/proc/self/net/sockstat', 'TCP: inuse 5 mem 100000'],
@@ -46,7 +46,10 @@ describe('the queues of the kernel', () => {
       const read = (path: string) => files.get(path) ?? '';
       const kernel = observeKernelQueues([6379], { groupFile: 'group', read });
       expect(kernel.readHostBytes()).to.equal(hostBytes);
-      expect(kernel.listQueues().map(({ bytes }) => bytes / factor)).to.deep.equal([257, 16]);
+      expect(kernel.listQueues().map(({ bytes }) => bytes)).to.deep.equal([
+        257 * factor,
+        16 * Math.min(factor, 4),
+      ]);
     });
   }
 });

@@ -68,13 +68,11 @@ export function parseQueues(
   const isClient = ({ port }: SocketRow): boolean => ports.includes(port);
   const all = busy.flatMap(parseRow);
   const clients = all.filter(isClient);
-  const factor = Math.min(
-    Math.max(1, chargedBytes / (sumBytes(all) || 1)),
-    limits.kernelOverheadMax,
-  );
+  const factor = Math.max(1, chargedBytes / (sumBytes(all) || 1));
   const queues = clients.map(({ inode, bytes, isStalled }) => ({
     inode,
-    bytes: bytes * factor,
+    bytes:
+      bytes * Math.min(factor, isStalled ? limits.stalledOverheadMax : limits.otherOverheadMax),
     isStalled,
   }));
   const otherBytes = (sumBytes(all) - sumBytes(clients)) * limits.otherOverheadMax;

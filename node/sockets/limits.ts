@@ -1,10 +1,10 @@
 export const limits = {
   /** Below this socket memory of the host, the control group is not read, because that takes a lock of the kernel. */
   quietHostBytes: 16 * 2 ** 20,
-  /** Memory for each waiting byte of a socket. More: memory that is in no queue makes the node disconnect ordinary clients. */
-  kernelOverheadMax: 64,
-  /** The same for the sockets of peers and metrics. More: a few unread pages can hide other memory. */
-  otherOverheadMax: 3,
+  /** Memory for each waiting byte of a client that doesn't read. Less: idle clients can be charged for its overhead. */
+  stalledOverheadMax: 64,
+  /** The same for all other sockets. More: busy clients are charged for memory that is in no queue. */
+  otherOverheadMax: 4,
   /** Above this, memory outside of all queues counts for idle connections. Less: more scans must parse their lines. */
   hiddenBytesMin: 16 * 2 ** 20,
   /**
