@@ -111,6 +111,7 @@ describe('Leases that were set back to an older state', () => {
   });
 
   it('restart no shard for a minute while ready nodes, which can have its data, are silent', async () => {
+    const latest = content();
     restore('demo-shard-');
     const old = content();
     world.silent = true;
@@ -118,6 +119,12 @@ describe('Leases that were set back to an older state', () => {
     world.offsetMs += limits.unhealthyAfterMs / 2;
     await world.reconcile();
     expect(content()).to.deep.equal(old);
+    report(latest);
+    world.offsetMs += limits.unhealthyAfterMs;
+    await world.reconcile();
+    world.answers.clear();
+    await world.reconcile();
+    expect(content(), 'after an answer, the minute begins again').to.deep.equal(old);
     world.offsetMs += limits.unhealthyAfterMs;
     await world.reconcile();
     expect(content().generation).to.equal(old.generation + 1);

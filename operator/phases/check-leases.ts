@@ -13,6 +13,7 @@ import { isReady, mayRun } from '../plan/pod-health.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { listLeases } from './confirm-survival.ts';
+import { lossFact } from './restart-lost-shards.ts';
 
 /** Fills `outdatedShards`, `livingShards`, `silentNodes` and `answeringEligible` of the findings. */
 export async function checkLeases(context: Context): Promise<void> {
@@ -60,6 +61,9 @@ async function findOutdatedShards(
     const shard = shardOfLeaseName(cluster.metadata.name, lease.name);
     const parsed = parseShardLease(lease);
     if (shard === undefined || !observed.shards.has(shard) || !parsed.ok) continue;
-    if (isBehind(shard, parsed.content)) findings.outdatedShards.add(shard);
+    if (!isBehind(shard, parsed.content)) continue;
+    findings.outdatedShards.add(shard);
+    // Otherwise one missing answer could later restart the shard.
+    context.tools.history.forgetFact(lossFact(shard, parsed.content));
   }
 }

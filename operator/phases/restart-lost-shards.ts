@@ -51,7 +51,7 @@ function awaitsSilentNodes(context: Context, { shard, nodes }: Loss): boolean {
   return [...findings.silentNodes].some((node) => !nodes.includes(node));
 }
 
-const lossFact = (shard: number, { inSync }: ShardLeaseContent): string =>
+export const lossFact = (shard: number, { inSync }: ShardLeaseContent): string =>
   `shard ${shard} has lost ${inSync.map(memberText)}`;
 
 /** True if no stored copy continues, but an eligible replica can. Such a shard must not restart empty. */
