@@ -174,7 +174,7 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
     return newCondition('Progressing', 'ReplacingNodes', replacementText(context));
   }
   if (findings.lostShards.size > 0 || findings.shardsWithoutLease.size > 0) {
-    const shards = [...findings.lostShards, ...findings.shardsWithoutLease];
+    const shards = [...findings.lostShards.union(findings.shardsWithoutLease)];
     return newCondition('Progressing', 'RestoringShards', `Restoring shards ${rangesText(shards)}`);
   }
   if (findings.hasLastingFault) {
