@@ -20,6 +20,16 @@ describe('output of rdb', () => {
     expect(out).to.equal('NAME      N\na         1\nlonger  100\n');
   });
 
+  it('writes tables with more rows than a function has arguments', () => {
+    let lines = 0;
+    const stdout = { write: () => lines++ };
+    new Output({ stdout, stderr: stdout, json: false, colour: false }).table(
+      ['KEY'],
+      Array(200_000).fill(['a']),
+    );
+    expect(lines).to.equal(200_001);
+  });
+
   it('writes sizes and durations for people', () => {
     expect([0, 1023, 1024, 1536, 200 * 1024, 5 * 2 ** 30].map(formatBytes)).to.deep.equal([
       '0 B',

@@ -102,7 +102,7 @@ export class Output {
     right: readonly number[] = [],
   ): void {
     const widths = head.map((title, i) =>
-      Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)),
+      rows.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), title.length),
     );
     const format = (row: readonly string[]): string =>
       row
