@@ -13,7 +13,6 @@ import {
 import { Thread } from '../arena-layout';
 import { Target } from '../collections/collection-access';
 import { integerItemBytes, itemBytes, writeIntegerItem, writeItem } from '../collections/page';
-import { newPage } from '../collections/page-records';
 import { fail, failOutOfMemory, PROCEED } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
 import { copyBytes } from '../memory/bytes';
@@ -24,6 +23,7 @@ import {
   dropSegment,
   enlargeStream,
   entryFits,
+  newSegmentPage,
   putSegment,
   storeStream,
   undoChange,
@@ -144,7 +144,7 @@ function appendToPages(
   let to: usize;
   let length = whole;
   if (opens) {
-    page = newPage(collection);
+    page = newSegmentPage(collection);
     to = buildSegment(thread, collection, page, whole);
   } else {
     const removed: u32 = cutsLast ? cut.bytes : 0;

@@ -10,13 +10,13 @@
 import { freeTemporary, takeTemporary } from '../collections/item-table';
 import { Target } from '../collections/collection-access';
 import { itemEnd } from '../collections/page';
-import { collectionAt } from '../collections/page-records';
 import { LISTPACK_END, LISTPACK_HEADER_BYTES, writeListpackInteger, writeListpackItem } from '../commands/listpack';
 import { writeNumber } from '../commands/rdb-numbers';
 import { writeLength, writeString } from '../commands/rdb-strings';
 import { Thread } from '../arena-layout';
+import { LISTED_BYTES_MAX } from '../generated/constants';
 import { equalBytes } from '../memory/bytes';
-import { cursorOf, EntryCursor, groupsAt, HEAD_BYTES, headAt, moveNext, openCursor, openRoot, seekFrom, segmentAt } from './stream-entries';
+import { cursorOf, EntryCursor, groupsAt, HEAD_BYTES, headAt, moveNext, openCursor, openRoot, seekFrom, segmentAt, segmentBytes } from './stream-entries';
 import {
   Consumer,
   consumersOf,
@@ -37,11 +37,16 @@ const ID_BYTES: u32 = 16;
 const ENTRY_GROWTH: u32 = 32;
 const SEGMENT_GROWTH: u32 = 64;
 
-/** The most bytes that `writeStream` writes. */
+/** The most bytes that `writeStream` writes; 0: the stream is too long. */
 export function streamBytesMax(target: Target): u32 {
   openRoot(target);
   const head = headAt(target.end);
-  const bytes = target.collection == 0 ? <u32>(target.end - target.page) : collectionAt(target.collection).bytes;
+  let bytes = <u32>(target.end - target.page);
+  // The stored length must not size a buffer, because an error in it would overwrite other keys.
+  for (let number: u32 = 0; target.collection != 0 && number < head.segments; number++) {
+    bytes += segmentBytes(target, number);
+    if (bytes > LISTED_BYTES_MAX) return 0;
+  }
   return bytes * 3 + head.length * ENTRY_GROWTH + head.segments * SEGMENT_GROWTH + 256;
 }
 

@@ -13,6 +13,7 @@ import {
   beginCollection,
   collectionAt,
   mustFitPage,
+  newPage,
   pageLength,
   putBuiltPage,
   putPage,
@@ -152,6 +153,13 @@ export function storeStreamHead(thread: Thread, target: Target, expiryMs: i64): 
   if (!storeRecord(thread, shard, cell, target.hash, slot, record, sequence, must)) return false;
   shard.sequence = sequence;
   return true;
+}
+
+/** Returns an unused page number. It can have a record of the free list, which `putSegment` will subtract. */
+export function newSegmentPage(collection: usize): u32 {
+  const page = newPage(collection);
+  collectionAt(collection).bytes += pageLength(collection, page);
+  return page;
 }
 
 /** Returns memory for a page, or 0. `putSegment` takes it over. */
