@@ -34,3 +34,19 @@ describe('a collection whose elements were replaced hundreds of times', () => {
     });
   }
 });
+
+describe('a list that is trimmed faster than it is swept', () => {
+  it('needs no more memory over time', () => {
+    const harness = makeHarness({ shards: 1 });
+    const push = ['RPUSH', 'k', ...Array<string>(3000).fill('ten letters')];
+    const [young = 0, , , , old] = Array.from({ length: 5 }, () => {
+      for (let cut = 0; cut < 100; cut++) {
+        run(harness, push);
+        run(harness, ['LTRIM', 'k', '-500', '-1']);
+      }
+      for (let slice = 0; slice < 200; slice++) harness.engine.sweep([0], 512, 0);
+      return harness.engine.memoryStatistics().records;
+    });
+    expect(old).to.be.below(1.2 * young);
+  });
+});

@@ -10,7 +10,7 @@ import { isFar, pageOfFar } from './far-items';
 import { bufferAt, countBelow, freeLeafBuffer, leafBuffer, OrderTree } from './order-tree';
 import { elementAt, itemEnd } from './page';
 import { collectionAt, pageAt, pageLength, putPage, removePage } from './page-records';
-import { leaveTree } from './purge-trees';
+import { canLeaveTree, leaveTree } from './purge-trees';
 
 /** Removes the elements from index `from` to index `to`. Returns false if there is no memory. */
 export function cutElements(tree: OrderTree, from: u32, to: u32): bool {
@@ -77,7 +77,7 @@ function cutBelow(tree: OrderTree, page: u32, level: u32, from: u32, to: u32): b
 function discardChildren(tree: OrderTree, from: usize, end: usize, level: u32): void {
   const bytes = <u32>(end - from);
   const elements = countBelow(tree, from, bytes);
-  if (isGarbage(tree, elements)) {
+  if (isGarbage(tree, elements) && canLeaveTree(tree)) {
     // They get a node of their own.
     const node = findUnusedPage(tree);
     if (putPage(tree.collection, node, from, bytes) && leaveTree(tree, node, level, elements)) return;

@@ -26,16 +26,18 @@ const STRIDE: u32 = 8;
 /** The state of a collection that is purged (purge.ts). */
 const PURGED: u32 = 3;
 
-/**
- * Leaves a part of a list, which has `elements` elements, to the sweep. Returns false if there are too many such parts.
- * Then the caller removes the pages itself.
- */
+/** Whether the sweep has room for another part of this list. Otherwise the caller removes the pages itself. */
+export function canLeaveTree(tree: OrderTree): bool {
+  return pageLength(tree.collection, CUT_TREES) < TREES_MAX * ENTRY_BYTES;
+}
+
+/** Leaves a part of a list, which has `elements` elements, to the sweep. Returns false unless `canLeaveTree`. */
 export function leaveTree(tree: OrderTree, page: u32, level: u32, elements: u32): bool {
   const collection = tree.collection;
   const state = collectionAt(collection);
   const stack = joinScratch(changetype<Thread>(state.thread));
   const bytes = pageLength(collection, CUT_TREES);
-  if (bytes >= TREES_MAX * ENTRY_BYTES) return false;
+  if (!canLeaveTree(tree)) return false;
   // New parts are at the bottom, so that the path of the sweep stays at the top.
   setEntry(stack, page, level, 0);
   copyBytes(stack + ENTRY_BYTES, pageAt(collection, CUT_TREES), bytes);
