@@ -60,7 +60,7 @@ export const retryAfterMsMax = 30_000;
  */
 export const connectionsMax = 64;
 
-/** A socket can lose its place at a lookup after this time. Longer: more closed sockets stay in memory during a DNS outage. */
+/** A socket that has waited this long for DNS can fail. Longer: more closed sockets stay in memory during a DNS outage. */
 export const lookupWaitMsMax = 15_000;
 /** Lifetime of a slow answer. It covers the delay between two attempts. Longer: a new address is used later. */
 export const lookupKeptMsMax = 2_000;

@@ -60,6 +60,13 @@ describe('the comparison of random keys', () => {
     });
   }
 
+  it('fails at a key of an unknown type, unless the report lists it', async () => {
+    const source = fakeServer({ DUMP: Buffer.alloc(12).fill(99, 0, 1) });
+    const cluster = fakeServer({ DUMP: null });
+    expect(await compareSamples(source, cluster).then(String, String)).to.contain('is different');
+    expect(await compareSamples(source, cluster, () => true)).to.equal(0);
+  });
+
   it('finds that a long value has lost its expiry', async () => {
     const source = fakeServer({ TYPE: 'list', LLEN: 5000, PTTL: 60_000 });
     const failure = await compareSamples(source, fakeServer({ LLEN: 5000 })).catch(String);

@@ -114,6 +114,7 @@ async function hasEqualContent(
 ): Promise<boolean | 'skipped'> {
   const dumped = await source.call('DUMP', key);
   const expected = await decodeKey({ database, key }, dumped, lifetimeMs);
+  if (expected.isUnreadable) return false;
   // The key has expired, or the cluster can't store it, which the report lists.
   const [part] = expected.parts;
   if (part === undefined) return 'skipped';

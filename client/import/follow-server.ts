@@ -86,7 +86,7 @@ async function announceSource(
   return progress;
 }
 
-/** Returns false if the user can't ask for that. */
+/** Returns false if the source refuses to count the subscribers of their channel. */
 async function hasSentinels(source: RedisConnection): Promise<boolean> {
   try {
     const reply = await source.call('PUBSUB', 'NUMSUB', sentinelChannel);

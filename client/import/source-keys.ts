@@ -16,6 +16,8 @@ export interface SourceKey {
   readonly parts: readonly KeyPart[];
   /** Why r_db can't store the value. */
   readonly refused: string | undefined;
+  /** The value has an unknown type, or is damaged. */
+  readonly isUnreadable?: true;
 }
 
 /** Version and checksum behind a value. */
@@ -50,9 +52,12 @@ export async function decodeKey(
     { rdbType: dumped[0] ?? 0, isValkey: version >= valkeyVersion },
     (part) => void parts.push({ ...part, database, key, expireAtMs }),
   ).catch((error: unknown) => {
-    if (error instanceof FormatError) return { reason: error.message };
+    if (error instanceof FormatError) return error;
     throw error;
   });
+  if (refused instanceof FormatError) {
+    return { key, parts: [], refused: refused.message, isUnreadable: true };
+  }
   return { key, parts: refused === undefined ? parts : [], refused: refused?.reason };
 }
 

@@ -81,7 +81,10 @@ export function parseQueues(
   return [...queues, ...chargeIdle(idle.flatMap(parseRow).filter(isClient), hiddenBytes)];
 }
 
-/** Segments behind a gap are in no queue. Much memory of them needs many connections, so those addresses get most of it. */
+/**
+ * Divides the memory of segments that arrived out of order, which no queue shows.
+ * An attacker needs many connections for that. So the addresses with the most connections get the largest shares.
+ */
 function chargeIdle(rows: readonly SocketRow[], hiddenBytes: number): KernelQueue[] {
   const open = rows.filter(({ inode }) => inode !== 0);
   const groups = [...Map.groupBy(open, ({ remoteHost }) => remoteHost).values()];
