@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { connectAttemptMs } from './limits.ts';
 import { NodeChannel } from './node-channel.ts';
 
 /** By default, grpc-js resolves a name again only after 30 s. */
@@ -14,17 +15,25 @@ const foundWithinMs = 15_000;
 const oldHost = '127.0.0.2';
 
 /** The name of a node leads to `oldHost` once, and then to a server. */
-async function expectNewAddress(prepareOldHost: (port: number) => Promise<unknown>): Promise<void> {
+function expectNewAddress(prepareOldHost: (port: number) => Promise<unknown>): Promise<void> {
+  let lookups = 0;
+  return expectConnection(async () => (++lookups === 1 ? oldHost : '127.0.0.1'), prepareOldHost);
+}
+
+/** A server listens at 127.0.0.1, and `resolveName` replaces DNS. */
+async function expectConnection(
+  resolveName: () => Promise<string>,
+  prepareOldHost?: (port: number) => Promise<unknown>,
+): Promise<void> {
   const server = new Server();
   const port = await new Promise<number>((resolve, reject) => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
       error === null ? resolve(bound) : reject(error),
     );
   });
-  await prepareOldHost(port);
+  await prepareOldHost?.(port);
   const { lookup } = dns;
-  let lookups = 0;
-  const answer = async () => [{ address: ++lookups === 1 ? oldHost : '127.0.0.1', family: 4 }];
+  const answer = async () => [{ address: await resolveName(), family: 4 }];
   Object.assign(dns, { lookup: answer });
   const channel = new NodeChannel(`demo-0.invalid:${port}`);
   try {
@@ -58,6 +67,11 @@ describe('the connection to a node follows its name to a new address', function 
 });
 
 describe('the connection to a node', () => {
+  it('is established although each lookup waits longer than an attempt, as in a long queue', () =>
+    expectConnection(() => sleep(connectAttemptMs + 1_000, '127.0.0.1', { ref: false }))).timeout(
+    2 * foundWithinMs,
+  );
+
   it('lets the node send a megabyte without waiting for the client', async () => {
     const server = createHttp2Server();
     await once(server.listen(0, '127.0.0.1'), 'listening');

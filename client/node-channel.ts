@@ -13,8 +13,8 @@ import { BackupClient } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import { ClusterClient, type StatsResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { KeyValueClient } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { parseAddress } from './addresses.ts';
+import { ConnectAttempt } from './connect-attempt.ts';
 import {
-  connectAttemptMs,
   keepaliveMs,
   keepaliveTimeoutMs,
   receiveWindowBytes,
@@ -49,6 +49,8 @@ interface Services {
   readonly keyValue: KeyValueClient;
   readonly cluster: ClusterClient;
   readonly backup: BackupClient;
+  /** The host of the node, or that of the tunnel. */
+  readonly dialledHost: string;
 }
 
 export class NodeChannel {
@@ -58,8 +60,8 @@ export class NodeChannel {
   readonly #openServices: () => Services;
   readonly #usesTls: boolean;
   #services: Services;
-  /** Since when the connection is wanted and missing, in monotonic milliseconds. */
-  #wantedSinceMs: number | undefined;
+  /** It exists while the connection is wanted and missing. */
+  #attempt: ConnectAttempt | undefined;
 
   /** `through` returns another node, which leads to this one, or undefined for a direct connection. */
   constructor(address: string, access: Access = {}, through?: () => string | undefined) {
@@ -114,7 +116,7 @@ export class NodeChannel {
     const state = this.keyValue.getChannel().getConnectivityState(false);
     if (state !== connectivityState.READY) return false;
     this.wasReady = true;
-    this.#wantedSinceMs = undefined;
+    this.#endAttempt();
     return true;
   }
 
@@ -126,13 +128,11 @@ export class NodeChannel {
   startConnecting(): void {
     const state = this.keyValue.getChannel().getConnectivityState(false);
     if (state === connectivityState.SHUTDOWN || this.isReady()) return;
-    const nowMs = performance.now();
-    this.#wantedSinceMs ??= nowMs;
-    if (nowMs - this.#wantedSinceMs >= connectAttemptMs) {
+    if (this.#attempt?.hasExpired) {
       this.close();
       this.#services = this.#openServices();
-      this.#wantedSinceMs = nowMs;
     }
+    this.#attempt ??= new ConnectAttempt(this.#services.dialledHost);
     this.keyValue.getChannel().getConnectivityState(true);
   }
 
@@ -147,13 +147,19 @@ export class NodeChannel {
   }
 
   close(): void {
+    this.#endAttempt();
     this.keyValue.close();
+  }
+
+  #endAttempt(): void {
+    this.#attempt?.cancelLookup();
+    this.#attempt = undefined;
   }
 }
 
 function openServices(address: string, { login, tls }: Access, through?: string): Services {
   const options = login === undefined ? {} : sendLogin(login);
-  const host = parseAddress(address)?.host ?? address;
+  const host = hostOf(address);
   const channelCredentials = tls === undefined ? credentials.createInsecure() : secure(host, tls);
   const keyValue = new KeyValueClient(through ?? address, channelCredentials, {
     ...channelOptions,
@@ -167,8 +173,11 @@ function openServices(address: string, { login, tls }: Access, through?: string)
     keyValue,
     cluster: new ClusterClient(address, channelCredentials, shared),
     backup: new BackupClient(address, channelCredentials, shared),
+    dialledHost: hostOf(through ?? address),
   };
 }
+
+const hostOf = (address: string): string => parseAddress(address)?.host ?? address;
 
 function secure(host: string, tls: TlsOptions): ChannelCredentials {
   const context = createSecureContext(secureContextOptionsOf(tls));
