@@ -52,6 +52,8 @@ export const scriptLimits = {
   replyBytesMax: 8 * 2 ** 20,
   /** `cjson` converts a string with escapes in parts of this length, and can look at the clock between them. */
   jsonPartBytes: 2048,
+  /** Values that a function of the libraries returns. As in Lua, where more don't fit on the stack. */
+  resultsMax: 8_000,
   /** Length of a message that a script logs. */
   logMessageBytesMax: 1024,
   /** A unit of work, as the engine counts it, takes about as long as this number of steps. */

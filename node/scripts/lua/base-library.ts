@@ -28,9 +28,6 @@ import {
   typeName,
 } from './lua-values.ts';
 
-/** As in Lua: more values don't fit on its stack. */
-const unpackedMax = 8000;
-
 function next(table: LuaTable, key: LuaValue): LuaResult {
   const found = table.next(key);
   return found === null ? throwError("invalid key to 'next'") : found;
@@ -129,7 +126,7 @@ function unpack(given: LuaArguments): LuaResult {
   const table = given.table(1);
   const first = given.integer(2, 1);
   const last = given.integer(3, table.length);
-  if (last - first >= unpackedMax) throwError('too many results to unpack');
+  if (last - first >= scriptLimits.resultsMax) throwError('too many results to unpack');
   if (first === 1 && last === table.length) return table.list.slice();
   return Array.from({ length: Math.max(0, last - first + 1) }, (_, at) => table.get(first + at));
 }

@@ -20,6 +20,9 @@ const cases = [
   ["return select(2,xpcall(error,function() error('x') end))", 'error in error handling'],
   ['return math.max(1,0/0,2)..math.min(2,0/0,1)', '21'],
   ["return tonumber('+5',16)..tonumber('+7',8)", '57'],
+  ["return tostring((pcall(cmsgpack.unpack,('a'):rep(8001))))", 'false'],
+  ["return tostring((pcall(struct.unpack,('b'):rep(8001),('a'):rep(8001))))", 'false'],
+  ["return tostring(#{cmsgpack.unpack(('a'):rep(7999))})", '7999'],
 ] as const;
 
 function makeEvaluator(logged: string[] = []): (script: string) => string {

@@ -1,4 +1,5 @@
 /** The library `cmsgpack`: MessagePack. Strings contain one character for each byte. */
+import { scriptLimits } from '../limits.ts';
 import type { LuaArguments } from './lua-arguments.ts';
 import { libraryFunctions, readOnlyTable, returnOne } from './lua-libraries.ts';
 import { spendBytes, spendSteps, throwArgument, throwError } from './lua-state.ts';
@@ -175,7 +176,14 @@ function decode(given: LuaArguments, limit: number, offset: number): LuaResult {
   spendSteps(text.length >> 6);
   const reader = new MessageReader(text, offset);
   const values: LuaValue[] = [];
-  while (!reader.isAtEnd && (limit === 0 || values.length < limit)) values.push(reader.read());
+  while (!reader.isAtEnd && (limit === 0 || values.length < limit)) {
+    if (values.length >= scriptLimits.resultsMax) {
+      throwError(
+        'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)',
+      );
+    }
+    values.push(reader.read());
+  }
   return limit === 0 ? values : [reader.isAtEnd ? -1 : reader.at, ...values];
 }
 

@@ -49,7 +49,7 @@ function bytes(given: LuaArguments): LuaResult {
   const first = fromStart(given.integer(2, 1), text.length);
   const start = Math.max(1, first);
   const end = Math.min(text.length, fromStart(given.integer(3, first), text.length));
-  if (end - start >= 8000) throwError('string slice too long');
+  if (end - start >= scriptLimits.resultsMax) throwError('string slice too long');
   return Array.from({ length: Math.max(0, end - start + 1) }, (_, at) =>
     text.charCodeAt(start - 1 + at),
   );

@@ -1,4 +1,5 @@
 /** The library `struct`: converts values to and from binary records. */
+import { scriptLimits } from '../limits.ts';
 import type { LuaArguments } from './lua-arguments.ts';
 import { libraryFunctions, readOnlyTable, returnOne } from './lua-libraries.ts';
 import { spendBytes, spendSteps, throwArgument, throwError } from './lua-state.ts';
@@ -129,6 +130,7 @@ function unpack(given: LuaArguments): LuaResult {
     if (!(size >= 0 && at + size <= text.length)) {
       throwArgument(2, 'unpack', 'data string too short');
     }
+    if (values.length >= scriptLimits.resultsMax) throwError('stack overflow (too many results)');
     spendBytes(size + 16);
     if (item.kind === 's') {
       const end = text.indexOf('\0', at);
