@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import type { KernelQueue } from '../sockets/kernel-queues.ts';
+import type { KernelQueue } from '../sockets/socket-table.ts';
 import { SocketMemory } from './socket-memory.ts';
 
 const mebibyte = 2 ** 20;
@@ -27,7 +27,7 @@ class Host {
     this.memory.checkSockets();
   }
 
-  readHostBytes(): number {
+  readTotalBytes(): number {
     return this.queues.reduce((sum, { bytes }) => sum + bytes, this.foreignMebibytes * mebibyte);
   }
 

@@ -4,7 +4,8 @@
  */
 
 import type { Clock } from '../runtime/clock.ts';
-import { type KernelQueue, type KernelQueues, sumBytes } from '../sockets/kernel-queues.ts';
+import type { KernelQueues } from '../sockets/kernel-queues.ts';
+import { type KernelQueue, sumBytes } from '../sockets/socket-table.ts';
 import { socketMemoryLimits as limits } from './limits.ts';
 
 export interface SocketMemoryOptions {
@@ -32,51 +33,54 @@ export class SocketMemory {
   /** Disconnects clients if their sockets use too much memory. Don't call this during the work of a connection. */
   checkSockets(): void {
     const { kernel, sockets, clock, freeBytes } = this.#options;
-    const hostBytes = kernel.readHostBytes();
-    this.#foreignBytes = Math.min(this.#foreignBytes, hostBytes);
+    const totalBytes = kernel.readTotalBytes();
+    this.#foreignBytes = Math.min(this.#foreignBytes, totalBytes);
     // On a quiet host, this saves the measurement of the process.
-    const isLittle = hostBytes <= limits.roomBytesMin * limits.resetShare;
+    const isLittle = totalBytes <= limits.roomBytesMin * limits.resetShare;
     const spareBytes = isLittle ? 0 : freeBytes() * limits.roomShare;
     const roomBytes = Math.max(limits.roomBytesMin, spareBytes);
-    if (hostBytes <= roomBytes * limits.resetShare) {
+    if (totalBytes <= roomBytes * limits.resetShare) {
       sockets.resetsOnClose = false;
       this.#knownExcessBytes = 0;
       return;
     }
-    const excessBytes = this.#estimateExcess({ hostBytes, roomBytes });
+    const excessBytes = this.#estimateExcess({ totalBytes, roomBytes });
     this.#knownExcessBytes = Math.min(this.#knownExcessBytes, excessBytes);
     const hasGrown = excessBytes - this.#knownExcessBytes >= limits.scanGrowthBytes;
     if (hasGrown || clock.monotonicMs() >= this.#nextScanMs) {
-      this.#scanSockets({ hostBytes, roomBytes });
+      this.#scanSockets({ totalBytes, roomBytes });
     }
   }
 
   /** Returns how far the sockets have passed the next level that needs an action. */
-  #estimateExcess({ hostBytes, roomBytes }: Measurement): number {
+  #estimateExcess({ totalBytes, roomBytes }: Measurement): number {
     const levelBytes = roomBytes * (this.#options.sockets.resetsOnClose ? 1 : limits.resetShare);
-    return Math.max(0, hostBytes - this.#foreignBytes - levelBytes);
+    return Math.max(0, totalBytes - this.#foreignBytes - levelBytes);
   }
 
-  #scanSockets({ hostBytes, roomBytes }: Measurement): void {
+  #scanSockets({ totalBytes, roomBytes }: Measurement): void {
     const { kernel, sockets, clock, onCutOff } = this.#options;
     const startMs = clock.monotonicMs();
     const queues = kernel.listQueues();
     const pauseMs = (clock.monotonicMs() - startMs) / limits.scanTimeShare;
     this.#nextScanMs = startMs + Math.min(Math.max(limits.scanMsMin, pauseMs), limits.scanMsMax);
     const bytes = sumBytes(queues);
-    this.#foreignBytes = Math.max(0, hostBytes - bytes);
+    this.#foreignBytes = Math.max(0, totalBytes - bytes);
     sockets.resetsOnClose = bytes > roomBytes * limits.resetShare;
     let clients = 0;
     for (const { inode } of chooseSurplus(queues, roomBytes)) {
       if (sockets.disconnectSocket(inode)) clients++;
     }
-    this.#knownExcessBytes = this.#estimateExcess({ hostBytes: kernel.readHostBytes(), roomBytes });
+    this.#knownExcessBytes = this.#estimateExcess({
+      totalBytes: kernel.readTotalBytes(),
+      roomBytes,
+    });
     if (clients > 0) onCutOff({ clients, bytes });
   }
 }
 
 interface Measurement {
-  readonly hostBytes: number;
+  readonly totalBytes: number;
   /** Memory that the sockets of clients can borrow. */
   readonly roomBytes: number;
 }

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { observeKernelQueues, parseQueues } from './kernel-queues.ts';
+import { observeKernelQueues } from './kernel-queues.ts';
+import { parseQueues } from './socket-table.ts';
 
 const ipv6 = '0000000000000000FFFF00000100007F';
 const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
@@ -31,7 +32,7 @@ describe('the queues of the kernel', () => {
   });
 
   const allBytes = 257 + 65_536 + 16;
-  for (const [charged, hostBytes, factor] of [
+  for (const [charged, totalBytes, factor] of [
     [3 * allBytes, 3 * allBytes, 3],
     [100 * allBytes, 100 * allBytes, 64],
     [0, 409_600_000, 1],
@@ -45,7 +46,7 @@ describe('the queues of the kernel', () => {
       ]);
       const read = (path: string) => files.get(path) ?? '';
       const kernel = observeKernelQueues([6379], { groupFile: 'group', read });
-      expect(kernel.readHostBytes()).to.equal(hostBytes);
+      expect(kernel.readTotalBytes()).to.equal(totalBytes);
       expect(kernel.listQueues().map(({ bytes }) => bytes)).to.deep.equal([
         257 * factor,
         16 * Math.min(factor, 4),
