@@ -20,3 +20,10 @@ export function namesOf({ kind, position }: FrameHeader, content: Buffer): reado
     sequence: Number(name.sequence),
   }));
 }
+
+export const encodeShards = (shards: readonly number[]): Buffer =>
+  Buffer.from(JSON.stringify(shards));
+
+/** Returns the shards that had a complete copy at this frame. Empty for frames without that list. */
+export const listedShardsOf = ({ kind }: FrameHeader, content: Buffer): readonly number[] =>
+  kind === 'synced' && content.length > 0 ? (JSON.parse(content.toString()) as number[]) : [];

@@ -26,7 +26,7 @@ export const frameKinds = [
   'name',
   /** This node has dropped its copy. */
   'drop',
-  /** Only reports how far the log is synced. */
+  /** Reports how far the log is synced. Its content can list the shards with a complete copy. */
   'synced',
   /** As `name`, for a follower: the log of the copy continues. */
   'join',

@@ -12,7 +12,7 @@ import type {
   ReplicaVolume,
 } from '../replication/replica-volume.ts';
 import { CopyIndex } from './copy-index.ts';
-import { encodeNames, namesOf } from './copy-names.ts';
+import { encodeNames, encodeShards } from './copy-names.ts';
 import type { Disk } from './disk.ts';
 import { watchProgress } from './disk-health.ts';
 import { VolumeError } from './errors.ts';
@@ -20,8 +20,9 @@ import { limits } from './limits.ts';
 import { CopyLoad } from './load-copies.ts';
 import { LogCompaction } from './log-compaction.ts';
 import type { FrameFields } from './log-frame.ts';
-import { listLogFiles, logFileName, readLog } from './log-reader.ts';
+import { logFileName, readLog } from './log-reader.ts';
 import { LogWriter } from './log-writer.ts';
+import { recoverLog } from './recover-log.ts';
 import { namesOfCopy } from './stored-copies.ts';
 import { checkOwner, type VolumeOwner } from './volume-owner.ts';
 
@@ -57,6 +58,7 @@ interface RequestedLoad {
 }
 
 const none = new Uint8Array(0);
+const syncReport = { kind: 'synced', shard: 0, epoch: 0, sequence: 0, applied: 0 } as const;
 
 export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   readonly syncsAlways: boolean;
@@ -68,6 +70,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   /** The positions at which the files of the log begin. */
   readonly #files: number[] = [];
   #isRemoving = false;
+  #isShardListDue = false;
   #lock: Disposable | undefined;
   #loads: RequestedLoad[] = [];
   #isLoading = false;
@@ -89,11 +92,12 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
     this.#lock = await lock(folder);
     const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
-    const position = await watchProgress(watch, async (onProgress) => {
+    const { position, files } = await watchProgress(watch, async (onProgress) => {
       await disk.makeFolder(this.#folder);
       await checkOwner(disk, folder, owner);
-      return await this.#readIndex(onProgress);
+      return await recoverLog({ disk, folder: this.#folder, index: this.#index, onProgress });
     });
+    this.#files.push(...files);
     this.#writer = new LogWriter({
       disk,
       folder: this.#folder,
@@ -101,7 +105,10 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       scheduler,
       fileBytes,
       syncsAlways: this.syncsAlways,
-      onNewFile: (from) => this.#files.push(from),
+      onNewFile: (from) => {
+        this.#files.push(from);
+        this.#isShardListDue = true;
+      },
       onSynced: (synced, sinceMs) => this.#handleSync(synced, sinceMs),
       onDiskChange: (problem) => this.#handleDiskChange(problem),
       onFailure: ({ message }) => {
@@ -113,35 +120,6 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       log: this.#writer,
     });
     return new Map([...this.#index.copies()].map(([shard, { names }]) => [shard, names]));
-  }
-
-  /** Reads the log, and removes what a power failure has left after its end. */
-  async #readIndex(onProgress: () => void): Promise<number> {
-    const { disk } = this.#options;
-    const { position, lost } = await readLog(disk, this.#folder, {}, (header, content) => {
-      onProgress();
-      this.#index.add(header, namesOf(header, content));
-    });
-    // The newest file goes first, so that a second failure leaves no gap.
-    for (const { path } of lost.toReversed()) await disk.remove(path);
-    const files = await listLogFiles(disk, this.#folder);
-    // An empty file at the end gets the next frames.
-    this.#files.push(...files.map(({ from }) => from).filter((from) => from < position));
-    // The next frames will report that everything before them is synced. A killed process can have left several
-    // files that are not.
-    for (const { path, from } of files) {
-      const file = await disk.open(path);
-      try {
-        const bytes = position - from;
-        if ((await file.size()) > bytes) await file.truncate(bytes);
-        await file.sync();
-        onProgress();
-      } finally {
-        await file.close();
-      }
-    }
-    await disk.syncFolder(this.#folder);
-    return position;
   }
 
   storedNames(shard: number): readonly StoredCopyName[] | undefined {
@@ -243,9 +221,17 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     content: Uint8Array,
     given: { readonly names?: readonly StoredName[]; readonly checksum?: number } = {},
   ): void {
+    if (this.#isShardListDue) this.#appendShardList();
+    this.#isShardListDue = fields.kind === 'end';
     const header = this.#log.append(fields, content, given.checksum);
     this.#index.add(header, given.names ?? []);
     this.#setQuiet(fields.kind === 'synced');
+  }
+
+  /** The node removes old files itself. So only this list in a later file shows that somebody else has removed one. */
+  #appendShardList(): void {
+    const shards = Array.from(this.#index.copies(), ([shard]) => shard);
+    this.#log.append(syncReport, encodeShards(shards));
   }
 
   #setQuiet(isQuiet: boolean): void {
@@ -278,7 +264,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       this.#options.onUnsynced?.(Math.max(sinceMs, this.#busySinceMs));
       return;
     }
-    this.#append({ kind: 'synced', shard: 0, epoch: 0, sequence: 0, applied: 0 }, none);
+    this.#append(syncReport, none);
   }
 
   /**

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import type { StoredCopyName } from '@r-db/proto/choose-copy.ts';
 import { memberOf } from '../replication/shard-lease.ts';
 import { CopyIndex, type StoredCopy } from './copy-index.ts';
-import { namesOf } from './copy-names.ts';
 import type { Disk } from './disk.ts';
-import { listLogFiles, readLog } from './log-reader.ts';
+import { listLogFiles } from './log-reader.ts';
+import { indexLog } from './recover-log.ts';
 
 /** The names of complete copies, by shard. */
 export type StoredCopyNames = ReadonlyMap<number, readonly StoredCopyName[]>;
@@ -14,9 +14,7 @@ export type StoredCopyNames = ReadonlyMap<number, readonly StoredCopyName[]>;
 /** Returns the names of all complete copies. Throws VolumeError if synced data is damaged. */
 export async function readStoredCopies(disk: Disk, folder: string): Promise<StoredCopyNames> {
   const index = new CopyIndex();
-  await readLog(disk, join(folder, 'log'), {}, (header, content) =>
-    index.add(header, namesOf(header, content)),
-  );
+  await indexLog({ disk, folder: join(folder, 'log'), index });
   return new Map([...index.copies()].map(([shard, copy]) => [shard, namesOfCopy(copy)]));
 }
 

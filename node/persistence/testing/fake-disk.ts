@@ -18,6 +18,8 @@ interface FakeFile {
   synced: Buffer;
   /** Pages that were written since the last sync. */
   readonly dirty: Set<number>;
+  /** Pages that no sync stores until they are written again. */
+  failed?: Set<number>;
   /** The entry in its folder is synced. */
   isListed: boolean;
 }
@@ -77,6 +79,14 @@ export class FakeDisk implements Disk {
     return next;
   }
 
+  /** As Linux after a failed sync: programs can still read the pages, but they count as clean. */
+  failWriteback(): void {
+    for (const file of this.files.values()) {
+      file.failed = new Set(file.dirty);
+      file.dirty.clear();
+    }
+  }
+
   /** The power fails. `random` decides about each page and file that is not synced. */
   failPower(random: () => number): FakeDisk {
     const next = new FakeDisk();
@@ -111,7 +121,7 @@ export class FakeDisk implements Disk {
         const { bytes } = file;
         const pages = [...file.dirty];
         await this.fault('sync', path);
-        file.synced = bytes;
+        file.synced = withoutFailedPages(file, bytes);
         // Pages that were written during the sync can still be lost.
         if (file.bytes === bytes) for (const page of pages) file.dirty.delete(page);
       },
@@ -135,7 +145,20 @@ function writeBytes(file: FakeFile, bytes: Buffer, at: number): void {
 }
 
 function markDirty(file: FakeFile, from: number, to: number): void {
-  for (let page = Math.floor(from / pageBytes); page * pageBytes < to; page++) file.dirty.add(page);
+  for (let page = Math.floor(from / pageBytes); page * pageBytes < to; page++) {
+    file.dirty.add(page);
+    file.failed?.delete(page);
+  }
+}
+
+function withoutFailedPages({ failed, synced }: FakeFile, bytes: Buffer): Buffer {
+  if (failed === undefined) return bytes;
+  const stored = Buffer.from(bytes);
+  for (const page of failed) {
+    const range = [page * pageBytes, (page + 1) * pageBytes] as const;
+    synced.subarray(...range).copy(stored.subarray(...range).fill(0));
+  }
+  return stored;
 }
 
 function keepPages({ bytes, synced, dirty }: FakeFile, random: () => number): Buffer {

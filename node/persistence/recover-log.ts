@@ -1,0 +1,79 @@
+/** Reads the log at the start of a node, and prepares it for new frames. */
+
+import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
+import type { CopyIndex } from './copy-index.ts';
+import { listedShardsOf, namesOf } from './copy-names.ts';
+import type { Disk, DiskFile } from './disk.ts';
+import { VolumeError } from './errors.ts';
+import { limits } from './limits.ts';
+import { type LogEnd, listLogFiles, readLog } from './log-reader.ts';
+
+export interface LogToIndex {
+  readonly disk: Disk;
+  readonly folder: string;
+  /** Gets all frames. */
+  readonly index: CopyIndex;
+  readonly onProgress?: () => void;
+}
+
+/**
+ * Removes the remains of a power failure behind the end of the log, and syncs the rest.
+ * Returns the end and the positions of the files. Throws VolumeError before any change if the log is damaged.
+ */
+export async function recoverLog(log: LogToIndex): Promise<{ position: number; files: number[] }> {
+  const { disk, folder, onProgress } = log;
+  const { position, lost, synced } = await indexLog(log);
+  // The newest file goes first, so that a second failure leaves no gap.
+  for (const { path } of lost.toReversed()) await disk.remove(path);
+  const files = await listLogFiles(disk, folder);
+  // The next frames will report that everything before them is synced. A killed process can have left several
+  // files that are not.
+  for (const { path, from } of files) {
+    const file = await disk.open(path);
+    try {
+      const bytes = position - from;
+      if ((await file.size()) > bytes) await file.truncate(bytes);
+      await writeAgain(file, Math.max(synced - from, 0), onProgress);
+      await file.sync();
+      onProgress?.();
+    } finally {
+      await file.close();
+    }
+  }
+  await disk.syncFolder(folder);
+  // An empty file at the end gets the next frames.
+  return { position, files: files.map(({ from }) => from).filter((from) => from < position) };
+}
+
+/** Changes no file. `synced`: the log was certainly synced up to there. Throws VolumeError if it is damaged. */
+export async function indexLog(log: LogToIndex): Promise<LogEnd & { readonly synced: number }> {
+  const { disk, folder, index, onProgress } = log;
+  const listed = new Set<number>();
+  let synced = 0;
+  const end = await readLog(disk, folder, {}, (header, content) => {
+    onProgress?.();
+    index.add(header, namesOf(header, content));
+    synced = header.synced;
+    for (const shard of listedShardsOf(header, content)) listed.add(shard);
+    if (header.kind === 'drop') listed.delete(header.shard);
+  });
+  const missing = [...listed].filter((shard) => index.complete(shard) === undefined);
+  if (missing.length > 0) {
+    throw new VolumeError(
+      `the log in ${folder} is damaged: its oldest files are missing, with the data of shards ${missing.join(', ')}. ${damagedVolumeAdvice}`,
+    );
+  }
+  return { ...end, synced };
+}
+
+/** After a failed sync, Linux keeps the pages in its cache, but no later sync stores them unless they are written again. */
+async function writeAgain(file: DiskFile, from: number, onProgress?: () => void): Promise<void> {
+  const size = await file.size();
+  for (let at = from; at < size; at += limits.readBytes) {
+    const chunk = Buffer.allocUnsafe(Math.min(limits.readBytes, size - at));
+    const read = await file.read(chunk, at);
+    // Some file systems need space for this. A node with a full disk must still start, to report its copies.
+    await file.write(chunk.subarray(0, read), at).catch(() => undefined);
+    onProgress?.();
+  }
+}
