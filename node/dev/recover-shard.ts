@@ -24,6 +24,6 @@ export function recoverShard(recovered: RecoveredShard): ShardLeaseContent {
   if (best !== undefined) return recoverFrom(content, best);
   const nodes = content.inSync.map(({ node }) => node).join(', ');
   throw new VolumeError(
-    `${folder} has no complete copy of shard ${shard}, which was on ${nodes}. Restore the folders of these nodes, or choose another folder`,
+    `${folder} has no complete copy of shard ${shard}, which was on ${nodes}. Restore the folders of these nodes, or the whole folder if your copy is older. Or choose another folder`,
   );
 }

@@ -1,6 +1,6 @@
 /** Tests that the data of a local cluster survives the end of all its processes. */
 
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -82,6 +82,29 @@ describe('a local cluster with stored data', function () {
     } finally {
       client.disconnect();
     }
+  });
+
+  it('refuses damaged files, and Leases that are older than the data', async () => {
+    {
+      await using cluster = await start(1);
+      const client = new Redis(cluster.ports[0]?.any ?? 0);
+      await client.set('a', '1').finally(() => client.disconnect());
+    }
+    const open = () => StoredCluster.open({ folder, nodes: ['local-0'], shards });
+    for (const name of ['leases.jsonl', 'cluster.json']) {
+      const path = join(folder, name);
+      const whole = readFileSync(path, 'utf8');
+      for (const text of ['', '\0'.repeat(99), '{}\n', `x${whole}`, undefined]) {
+        if (text === undefined) rmSync(path);
+        else writeFileSync(path, text);
+        const error = await open().catch((thrown: unknown) => thrown);
+        expect(error, `${name}: ${text}`).to.be.instanceOf(LocalClusterError);
+        expect(String(error)).to.contain(path);
+      }
+      writeFileSync(path, whole);
+    }
+    await using stored = await open();
+    expect(stored.earlier.shards[0]?.recoverFrom?.node).to.equal('local-0');
   });
 
   it('hides the seed of the hash function from other users', async () => {

@@ -9,6 +9,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import {
   closeSync,
+  existsSync,
   fdatasyncSync,
   fsyncSync,
   ftruncateSync,
@@ -153,6 +154,14 @@ async function openCluster({ folder, nodes, shards, lockMs }: StoredClusterOptio
     const leases = readLeases(folder);
     const contents = Array.from({ length: shards }, (_, shard) => {
       const content = leases.get(shard);
+      const names = copies.flatMap((ofNode) => ofNode.get(shard) ?? []);
+      // Otherwise the shard would begin empty, or with an older copy (rule: recover-by-old-lease).
+      if (names.some(({ epoch }) => epoch > (content?.epoch ?? 0))) {
+        throw unusableFile(
+          leasesPath(folder),
+          `is missing, or older than the data of shard ${shard}`,
+        );
+      }
       return content && recoverShard({ shard, content, copies, folder });
     });
     const earlier = {
@@ -194,6 +203,7 @@ const leaseLine = (content: ShardLeaseContent | undefined, shard: number): strin
 function readIdentity({ folder, nodes, shards }: StoredClusterOptions): StoredIdentity {
   const text = readText(identityPath(folder));
   if (text === undefined) {
+    if (existsSync(leasesPath(folder))) throw unusableFile(identityPath(folder), 'is missing');
     const identity: StoredIdentity = {
       format: 1,
       clusterId: randomUUID(),
@@ -204,7 +214,10 @@ function readIdentity({ folder, nodes, shards }: StoredClusterOptions): StoredId
     replaceFile(identityPath(folder), JSON.stringify(identity, undefined, 2));
     return identity;
   }
-  const identity = JSON.parse(text) as StoredIdentity;
+  const identity = parseStored<StoredIdentity>(text, {
+    path: identityPath(folder),
+    fields: ['clusterId', 'hashSeed', 'shards', 'podUids'],
+  });
   const stored = Object.keys(identity.podUids);
   if (identity.shards !== shards || stored.join() !== nodes.join()) {
     throw new LocalClusterError(
@@ -221,11 +234,33 @@ function readLeases(folder: string): Map<number, ShardLeaseContent> {
   // A line that was not synced can be incomplete. No node has acted on it.
   lines.pop();
   for (const line of lines) {
-    const { shard, content } = JSON.parse(line) as { shard: number; content: ShardLeaseContent };
+    const { shard, content } = parseStored<{ shard: number; content: ShardLeaseContent }>(line, {
+      path: leasesPath(folder),
+      fields: ['shard', 'content'],
+    });
     contents.set(shard, content);
   }
   return contents;
 }
+
+/** Throws LocalClusterError unless the text is JSON with these fields. */
+function parseStored<Stored extends object>(
+  text: string,
+  { path, fields }: { readonly path: string; readonly fields: readonly (keyof Stored)[] },
+): Stored {
+  try {
+    const stored = JSON.parse(text) as Stored;
+    if (fields.every((field) => field in stored)) return stored;
+  } catch {
+    // The error of the parser can quote the seed.
+  }
+  throw unusableFile(path, 'is damaged');
+}
+
+const unusableFile = (path: string, problem: string): LocalClusterError =>
+  new LocalClusterError(
+    `${path} ${problem}. Restore the whole folder from a copy, or choose another folder`,
+  );
 
 function readText(path: string): string | undefined {
   try {
