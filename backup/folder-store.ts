@@ -18,6 +18,8 @@ export class FolderStore implements BackupStore {
     await mkdir(this.name, { recursive: true });
     try {
       await mkdir(join(this.name, backup));
+      // Otherwise a power failure could undo this, but not the removal of older backups.
+      await syncFolder(this.name);
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
@@ -37,8 +39,7 @@ export class FolderStore implements BackupStore {
       await file.close();
     }
     await rename(path + partial, path);
-    const folder = await open(dirname(path), 'r');
-    await folder.sync().finally(() => folder.close());
+    await syncFolder(dirname(path));
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
@@ -60,6 +61,11 @@ export class FolderStore implements BackupStore {
     // Other backups may still be in the folder.
     await rmdir(dirname(path)).catch(() => undefined);
   }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
+  await folder.sync().finally(() => folder.close());
 }
 
 /** Returns the paths of all files below a folder, with `/` between their parts. */

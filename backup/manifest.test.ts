@@ -4,6 +4,28 @@ import type { BackupStore } from './backup-store.ts';
 import { type Manifest, newestBackup, readManifest, writeManifest } from './manifest.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 
+describe('a manifest', () => {
+  const file = { shard: 0, file: 'shard-0', bytes: 1, sha256: 'ab' };
+  const [low, high] = [
+    { ...file, firstSlot: 0, lastSlot: 99 },
+    { ...file, firstSlot: 100, lastSlot: 16_383 },
+  ];
+
+  async function readWith(shards: unknown): Promise<unknown> {
+    const store = new MemoryStore();
+    const place = { backup: 'demo', key: undefined };
+    await writeManifest(store, { ...place, manifest: { format: 1, shards } as Manifest });
+    return readManifest(store, place).catch(String);
+  }
+
+  it('needs a file for each slot', async () => {
+    expect(await readWith([low, high])).to.have.property('shards');
+    for (const shards of [undefined, [], [null], [low], [high], [low, { ...high, file: 1 }]]) {
+      expect(await readWith(shards), JSON.stringify(shards)).to.match(/its manifest is damaged/);
+    }
+  });
+});
+
 describe('the newest backup', () => {
   const storeOf = (...backups: string[]): BackupStore => {
     const names = backups.map((backup) => `${backup}/manifest.json`);

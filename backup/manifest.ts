@@ -3,6 +3,7 @@
  * without it is incomplete.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { slotCount } from '@r-db/proto/limits.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { BackupError } from './errors.ts';
 
@@ -117,7 +118,20 @@ export async function readManifest(
   if (key !== undefined && nameFormat.test(backup) && backup !== nameOfBackup(manifest)) {
     throw refuse(`it contains the backup ${nameOfBackup(manifest)}: give its folder that name`);
   }
+  if (!hasFileForEachSlot(manifest)) {
+    throw refuse('its manifest is damaged: some slots have no file');
+  }
   return manifest;
+}
+
+function hasFileForEachSlot({ shards }: Manifest): boolean {
+  if (!Array.isArray(shards)) return false;
+  let next = 0;
+  for (const one of shards) {
+    if (typeof one?.file !== 'string' || one.firstSlot !== next) return false;
+    next = one.lastSlot + 1;
+  }
+  return next === slotCount;
 }
 
 /**
