@@ -95,6 +95,22 @@ describe('compression', function () {
     expect(engine.compressionStatistics().values).to.equal(20_000);
   });
 
+  it('compresses new values that only take the memory of old ones, as in a full cache', () => {
+    const harness = makeHarness();
+    const { engine } = harness;
+    engine.setCompression(true);
+    fill(harness, 0, 30_000, jsonOf);
+    compressWhole(harness);
+    const { records } = engine.memoryStatistics();
+    let deleted = 0;
+    for (let next = 30_000; next < 37_000; next += 100) {
+      fill(harness, next, next + 100, jsonOf);
+      while (engine.memoryStatistics().records > records) run(harness, ['DEL', `key:${deleted++}`]);
+    }
+    compressWhole(harness);
+    expect(engine.compressionStatistics().values).to.equal(37_000 - deleted);
+  });
+
   it('continues while a writer takes all memory that becomes free', () => {
     const harness = makeHarness({ budgetBytes: 16 * 2 ** 20 });
     const { engine } = harness;

@@ -41,6 +41,7 @@ import {
   dictionaryAt,
   dictionarySnapshot,
   isUnused,
+  packedLengths,
   setDictionary,
 } from './state';
 
@@ -165,7 +166,9 @@ function walkIfDue(state: Compression): void {
   const isShort = header().usedUnits > header().budgetUnits - (header().budgetUnits >> 3);
   const part = state.walkedBytes / (isShort ? WALK_PARTS_SHORT : WALK_PARTS);
   const enough = max(isShort ? WALK_BYTES_MIN_SHORT : WALK_BYTES_MIN, part);
-  if (bytes - state.walkedBytes >= enough || isWalkAwaited()) beginWalk(state);
+  // In a full cache, records don't grow, because new values take the memory of compressed ones.
+  const replaced = <f64>max<i64>(state.walkedCodes - packedLengths(true), 0);
+  if (bytes - state.walkedBytes + replaced >= enough || isWalkAwaited()) beginWalk(state);
 }
 
 /** Whether new values are of other kinds than those from which the dictionary was learned. */
@@ -242,6 +245,7 @@ function walkCells(thread: Thread, state: Compression): void {
   if (state.cell >= CELL_COUNT) {
     // If shards or tables were skipped, the next walk begins when there is a little more data.
     if (state.skipped != 0) state.walkedBytes = 0;
+    state.walkedCodes = packedLengths(true);
     noteWalkEnd(state);
     state.phase = REST;
     return;

@@ -38,6 +38,8 @@ export class Compression {
   pause: u32;
   /** Bytes of all records when the last walk began, minus its savings. It can have missed later values. */
   walkedBytes: f64;
+  /** Length of all codes when the last walk ended. */
+  walkedCodes: i64;
   /** Bytes of all records that the next dictionary needs. */
   learnBytes: f64;
 
