@@ -26,7 +26,8 @@ describe('a volume whose oldest files were deleted', () => {
     expect(files).to.have.length(3);
     for (const [index, { path }] of files.slice(0, -1).entries()) {
       await disk.remove(path);
-      const damage = /data\/log is damaged: its oldest files are missing.* shards 3, 5\. Restore/;
+      const damage =
+        /data\/log is damaged: its oldest files are missing.* 2 of its shards\. Restore/;
       expect(await openVolume(disk).catch(String)).to.match(damage);
       expect(await readStoredCopies(disk, 'data').catch(String)).to.match(damage);
       expect(await listLogFiles(disk, 'data/log')).to.deep.equal(files.slice(index + 1));

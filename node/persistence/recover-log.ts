@@ -60,7 +60,7 @@ export async function indexLog(log: LogToIndex): Promise<LogEnd & { readonly syn
   const missing = [...listed].filter((shard) => index.complete(shard) === undefined);
   if (missing.length > 0) {
     throw new VolumeError(
-      `the log in ${folder} is damaged: its oldest files are missing, with the data of shards ${missing.join(', ')}. ${damagedVolumeAdvice}`,
+      `the log in ${folder} is damaged: its oldest files are missing, with the data of ${missing.length} of its shards. ${damagedVolumeAdvice}`,
     );
   }
   return { ...end, synced };
