@@ -134,6 +134,10 @@ export interface EngineExports {
   sweepRing(thread: number, recordsMax: number, nowMs: number): number;
   sweep(thread: number, shard: number, recordsMax: number, nowMs: number): number;
   compactSlice(thread: number): number;
+  canContinueWalk(shard: number): number;
+  continueWalks(thread: number, shard: number): number;
+  isSweepDue(shard: number): number;
+  isCompressionWalking(): number;
   setCompression(enabled: number): void;
   setEventMode(mode: number): void;
   awaitsCompression(keptBytes: number, stepShare: number): number;

@@ -36,6 +36,7 @@ import {
   type SnapshotCut,
   Stop,
 } from './types.ts';
+import { WaitingWork } from './waiting-work.ts';
 
 export class WasmEngine implements Engine {
   readonly arena: Arena;
@@ -55,6 +56,7 @@ export class WasmEngine implements Engine {
   readonly scriptCalls: ScriptCalls;
   readonly keptMessages: KeptMessages;
   readonly keptEvents: KeptEvents;
+  readonly waitingWork: WaitingWork;
   scriptHost: ScriptHost | undefined;
   #spareBytes = 0;
 
@@ -95,6 +97,7 @@ export class WasmEngine implements Engine {
     const instance = { exports, memory, thread };
     this.scriptCalls = new ScriptCalls(exports, memory, thread);
     this.keptMessages = new KeptMessages(exports, memory, thread);
+    this.waitingWork = new WaitingWork(exports, thread);
     this.keptEvents = new KeptEvents(memory);
     this.#shards = new ArenaShards(instance);
     this.#waits = new ShardWaits(exports, memory);

@@ -300,6 +300,8 @@ export const engineLimits = {
    * longer, and replaced records occupy more memory.
    */
   batchEntriesMax: 4096,
+  /** Batches in a row that can begin with a sweep. More: writes wait longer. Fewer: they can outrun expiry. */
+  sweepBatchesMax: 3,
   /** Writes that a replay repeats at once. With more, it would take longer than a millisecond. */
   replayedEntriesMax: 4096,
   /** Writes that are sealed at once. Only long commands have more. This takes up to 3 ms. */

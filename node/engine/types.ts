@@ -23,6 +23,7 @@ import type { ShardFunctions } from './shard-functions.ts';
 import type { ScanOptions, ScanResult } from './shard-scanner.ts';
 import type { StatisticsFunctions } from './statistics-functions.ts';
 import type { Operation, OperationResult } from './typed-operations.ts';
+import type { WaitingWork } from './waiting-work.ts';
 
 /** Why `execute` returned. */
 export const Stop = {
@@ -260,6 +261,8 @@ export interface Engine
    * regularly. It does nothing if there is too little to gain.
    */
   compact(): boolean;
+  /** Sweeps, compaction and compression that a batch has stopped. Continue them right after its commit. */
+  readonly waitingWork: WaitingWork;
   /** Sets which changes `keptEvents` gets, for all threads. The default is `off`. */
   setEventMode(mode: EventMode): void;
   /** The changes that this thread has made visible, for keyspace notifications. */

@@ -1,6 +1,6 @@
 /**
  * Compresses stored values on the main thread, which has little else to do. So the threads of clients only wait
- * for a slice if they write to the same shard at the same time.
+ * for a slice if they write to the same shard at the same time. In shards with steady batches, the sweeper continues the walk.
  */
 import type { Engine } from '../engine/types.ts';
 import { writableBytes } from '../replication/replication-memory.ts';
@@ -28,6 +28,7 @@ export class Compressor {
     const end = performance.now() + processLimits.compressionWorkMs;
     let isMore = this.#engine.compress();
     while (isMore && performance.now() < end) isMore = this.#engine.compress();
+    isMore ||= this.#engine.waitingWork.isCompressionWalking;
     this.#schedule(isMore ? this.#pauseMs() : processLimits.compressionIdleMs);
   }
 

@@ -25,6 +25,12 @@ export const processLimits = {
    * follows at once.
    */
   sweepMs: 100,
+  /**
+   * After commits, sweeps use at most this share of the time, and this time at once. Compaction and compression
+   * together get the same. More: replies wait longer. Less: fast writes can outrun this work.
+   */
+  betweenBatchesShare: 1 / 4,
+  betweenBatchesMsMax: 1.5,
   /** Time between two looks for values to compress. */
   compressionIdleMs: 100,
   /**

@@ -7,6 +7,7 @@ import type { Batches } from '../replication/batches.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { ledShards } from '../runtime/led-shards.ts';
 import { processLimits } from './limits.ts';
+import { TimeShare } from './time-share.ts';
 
 export class Sweeper {
   readonly #engine: Engine;
@@ -14,6 +15,8 @@ export class Sweeper {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #thread: number;
   readonly #threads: number;
+  readonly #walkTime = new TimeShare();
+  readonly #sweepTime = new TimeShare();
   #timer: NodeJS.Timeout | undefined;
   #soon: NodeJS.Immediate | undefined;
   #nextSlice: NodeJS.Immediate | undefined;
@@ -56,12 +59,43 @@ export class Sweeper {
   }
 
   /**
+   * Continues the work that has waited for this batch. The replication home must call this before its clients
+   * continue, because they begin the next batch at once.
+   */
+  handleCommit(shard: number): void {
+    if (this.#timer === undefined) return;
+    const { waitingWork } = this.#engine;
+    if (waitingWork.canContinueWalk(shard)) {
+      this.#walkTime.runSlices(() => {
+        // This batch can have been the last one, for example because writes wait for memory.
+        this.#compactSoon();
+        return waitingWork.continueWalks(shard);
+      });
+    }
+    // The first slice replaces that of the timer. So shards that commit together don't starve each other.
+    if (waitingWork.isSweepDue(shard) && this.#sweepShard(shard)) {
+      this.#sweepTime.runSlices(() => this.#sweepShard(shard));
+    }
+  }
+
+  /** Returns whether the slice was full. */
+  #sweepShard(shard: number): boolean {
+    const { sweepRecordsMax } = processLimits;
+    const expired = this.#engine.sweep([shard], sweepRecordsMax, this.#clock.nowMs());
+    this.#batches.hold(undefined);
+    return expired >= sweepRecordsMax;
+  }
+
+  /**
    * Runs one slice, and the next one after the sockets had their turn. Writes may wait for the
    * freed memory.
    */
   #compact(): void {
-    if (this.#nextSlice !== undefined || !this.#engine.compact()) return;
-    this.#nextSlice = setImmediate(() => {
+    if (this.#nextSlice === undefined && this.#engine.compact()) this.#compactSoon();
+  }
+
+  #compactSoon(): void {
+    this.#nextSlice ??= setImmediate(() => {
       this.#nextSlice = undefined;
       this.#compact();
     });

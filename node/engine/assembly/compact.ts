@@ -38,7 +38,7 @@ import {
   relocateTables,
 } from './twin/relocate';
 import { cellAt, countersOf, shardOfCell } from './twin/cell';
-import { EXISTS } from './twin/shard';
+import { EXISTS, Shard, STATE_FROZEN, STATE_GATHERED } from './twin/shard';
 import { LOG_ENTRIES_KEPT, LOG_ENTRY_BYTES } from './twin/twin';
 
 const IDLE: u32 = 0;
@@ -46,6 +46,8 @@ const SLIDE: u32 = 1;
 const WALK: u32 = 2;
 /** All moves are finished. Only the old copies must still be freed. */
 const LAST: u32 = 3;
+
+const COMPACTOR: usize = 64 + offsetof<Header>('compactor');
 
 /** Attempts to lock a shard that is being written, before the walk skips it. */
 const TRIES_MAX: u32 = 32;
@@ -64,19 +66,15 @@ const INDEX_BYTES_OF_CELL: u64 = 256;
 /** Does one slice of work. Returns true if there is more to do soon. */
 export function compactHeap(thread: Thread): bool {
   const arena = header();
-  const own = thread.id + 1;
-  const lock: usize = 64 + offsetof<Header>('compactor');
-  const compactor = atomic.load<u32>(lock);
-  if (compactor != own) {
-    // The spare objects of this thread can be the last objects in a slab.
-    if (compactor != 0 || ++thread.rests % FLUSH_CALLS == 0) flushMagazines(thread);
-    if (compactor != 0 || !shouldStart() || atomic.cmpxchg<u32>(lock, 0, own) != 0) return false;
-    beginCompaction(thread);
-  }
+  if (!becomeCompactor(thread)) return false;
   // Some readers can still see an old copy. Until they leave, other work can continue.
   if (!freeMoved(thread)) return true;
   if (arena.compactPhase == SLIDE) slideLongValue(thread);
-  else if (arena.compactPhase == WALK) walkTables(thread);
+  else if (arena.compactPhase == WALK && !walkTables(thread)) {
+    // The replication home continues after the commit (between-batches.ts).
+    atomic.store<u32>(COMPACTOR, 0);
+    return false;
+  }
   if (thread.moved != 0) {
     endMoving(thread);
     if (BREAK_FREE_MOVED) freeMoved(thread);
@@ -84,8 +82,28 @@ export function compactHeap(thread: Thread): bool {
   }
   if (arena.compactPhase != LAST) return true;
   endCompaction();
-  atomic.store<u32>(lock, 0);
+  atomic.store<u32>(COMPACTOR, 0);
   return false;
+}
+
+/** Returns whether this thread compacts now. It can begin a compaction, or continue one that has waited for a batch. */
+function becomeCompactor(thread: Thread): bool {
+  const compactor = atomic.load<u32>(COMPACTOR);
+  if (compactor == thread.id + 1) return true;
+  // This thread can have compressed values between two batches.
+  freeMoved(thread);
+  const hasBegun = compactor != 0 || header().compactPhase != IDLE;
+  // The spare objects of this thread can be the last objects in a slab.
+  if (hasBegun || ++thread.rests % FLUSH_CALLS == 0) flushMagazines(thread);
+  if (!(hasBegun || shouldStart()) || atomic.cmpxchg<u32>(COMPACTOR, 0, thread.id + 1) != 0) return false;
+  if (header().compactPhase == IDLE) beginCompaction(thread);
+  return true;
+}
+
+/** Any thread can ask, so the answer is only a hint. */
+export function isCompactionAt(shard: Shard): bool {
+  const cell = header().compactCell;
+  return header().compactPhase == WALK && cell >= shard.firstCell && cell < shard.endCell;
 }
 
 // ── Whether there is something to gain ──
@@ -251,20 +269,24 @@ function beginWalk(packs: bool): void {
   closeSlabs(packs);
 }
 
-function walkTables(thread: Thread): void {
+/** Returns false if the walk waits for the end of a batch. */
+function walkTables(thread: Thread): bool {
   const arena = header();
   if (arena.compactCell >= CELL_COUNT) {
     openSlabs();
     if (arena.compactRounds > 0) beginSlide();
     else arena.compactPhase = LAST;
-    return;
+    return true;
   }
   const shard = shardOfCell(cellAt(arena.compactCell));
   const result = relocateTables(thread, shard);
-  if (result == RELOCATE_BUSY && ++arena.compactAt < TRIES_MAX) return;
+  if (result == RELOCATE_BUSY && ++arena.compactAt < TRIES_MAX) {
+    return shard.state != STATE_GATHERED && shard.state != STATE_FROZEN;
+  }
   arena.compactAt = 0;
-  if (result == RELOCATED) return;
+  if (result == RELOCATED) return true;
   // Skip the rest of the shard. A split can have changed its range in the meantime.
   arena.compactCell = max(arena.compactCell + 1, shard.endCell);
   arena.compactHash = 0;
+  return true;
 }

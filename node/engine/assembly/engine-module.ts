@@ -74,15 +74,13 @@ import {
   Shard,
   shardAt,
   shardLayoutHolds,
-  STATE_SWAPPED,
 } from './twin/shard';
-import { tryLock, unlock } from './twin/lock';
-import { finishReplay } from './twin/replay';
 import { LOG_ENTRIES_KEPT, reserveLog } from './twin/twin';
 import { dropLog, dropRecords } from './twin/drop';
 import { splitCells } from './twin/split';
 import { toAddress } from './memory/references';
 
+export * from './between-batches';
 export * from './compression-exports';
 export * from './encoded-batch-exports';
 export * from './eviction-exports';
@@ -433,12 +431,4 @@ export function compactSlice(id: u32): bool {
 /** Returns this thread's spare objects. Called before a thread ends, and for exact statistics. */
 export function flush(id: u32): void {
   flushMagazines(threadAt(id));
-}
-/** Replays a swapped batch if its readers have left in the meantime. */
-export function settleShard(id: u32, shardId: u32): void {
-  const thread = threadAt(id);
-  const shard = shardAt(shardId);
-  if (shard.state != STATE_SWAPPED || !tryLock(thread, shard)) return;
-  if (shard.state == STATE_SWAPPED) finishReplay(thread, shard);
-  unlock(shard);
 }

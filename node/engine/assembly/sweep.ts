@@ -27,7 +27,7 @@ const KEYS_OF_PAGE: u32 = 2;
 
 /**
  * A sweep asks the gate like any other write. If it would have to wait, it skips the shard: reads
- * hide expired keys, and the next sweep comes soon.
+ * hide expired keys, and the sweep continues after the next commit (between-batches.ts).
  */
 export function canWrite(thread: Thread, shard: Shard): bool {
   return shard.exists != 0 && admitWrite(thread, shard) == MAY_RUN;
@@ -94,7 +94,9 @@ export function removeRecord(
  */
 export function sweepShard(thread: Thread, id: u32, recordsMax: u32): u32 {
   const shard = shardAt(id);
-  if (!hasExpiring(shard) || !canWrite(thread, shard)) return 0;
+  const hasWork = hasExpiring(shard);
+  shard.isSweepBehind = hasWork ? 1 : 0;
+  if (!hasWork || !canWrite(thread, shard)) return 0;
   let removed: u32 = 0;
   let steps: u32 = 0;
   for (let cells = shard.endCell - shard.firstCell; cells > 0; ) {
@@ -114,6 +116,7 @@ export function sweepShard(thread: Thread, id: u32, recordsMax: u32): u32 {
     }
     if (steps >= STEPS_MAX) break;
   }
+  shard.isSweepBehind = removed >= recordsMax ? 1 : 0;
   publishQuietly(thread);
   return removed;
 }

@@ -74,8 +74,8 @@ const GAIN_PARTS: u32 = 8;
 const GAIN_PARTS_AWAITED: u32 = 64;
 /** Groups that a slice visits. */
 const GROUPS_MAX: u32 = 256;
-/** Attempts to lock a shard that is being written, before the walk skips it. */
-const TRIES_MAX: u32 = 16;
+/** Attempts to lock a shard that is being written, before the walk skips it. They are some milliseconds apart. */
+const TRIES_MAX: u32 = 256;
 
 /** Does one slice of work. Returns true if there is more to do soon. */
 export function compressValues(thread: Thread): bool {
@@ -85,9 +85,19 @@ export function compressValues(thread: Thread): bool {
   const lock = COMPRESSION + offsetof<Compression>('worker');
   if (atomic.cmpxchg<u32>(lock, 0, thread.id + 1) != 0) return false;
   runSlice(thread, state);
-  const more = state.phase != REST;
+  const more = state.phase == WALK ? state.tries == 0 : state.phase != REST;
   atomic.store<u32>(lock, 0);
   return more;
+}
+
+export function isCompressionWalking(): bool {
+  return compression().phase == WALK;
+}
+
+/** Any thread can ask, so the answer is only a hint. */
+export function isCompressionAt(shard: Shard): bool {
+  const cell = compression().cell;
+  return isCompressionWalking() && cell >= shard.firstCell && cell < shard.endCell;
 }
 
 function runSlice(thread: Thread, state: Compression): void {

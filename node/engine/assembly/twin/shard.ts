@@ -64,7 +64,8 @@ export class Shard {
   replicaReadable: u32;
   /** Units of memory that the fullest follower lacks (eviction/memory-need.ts). */
   followerMissing: u32;
-  reserved1: u32;
+  /** 1: the last sweep was refused, or has left expired records. Any thread sets this hint without the mutex. */
+  isSweepBehind: u32;
   reserved2: u64;
   // The lock and the visible side. They have their own cache line.
   /** 0: free, 1: held, 2: held, and a thread sleeps. */
