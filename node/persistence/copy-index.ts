@@ -4,22 +4,35 @@
  */
 
 import type { StoredName } from '../replication/core/stored-copy.ts';
-import type { FrameHeader } from './log-frame.ts';
+import { duplicateOffset, type FrameHeader, headerBytes } from './log-frame.ts';
 
 export interface StoredCopy {
   /** The newest one comes last. */
   readonly names: readonly StoredName[];
   /** The frames of the copy begin here. */
   readonly from: number;
+  /** Before this position, its frames are those of a duplicate. */
+  readonly movedAt?: number;
+}
+
+/** Whether a frame belongs to this copy of a shard, or to a later one. */
+export function isFrameOf(header: FrameHeader, shard: number, copy: StoredCopy): boolean {
+  const { kind, position } = header;
+  if (position < copy.from || kind === 'synced' || kind === 'moved') return false;
+  return header.shard === (position < (copy.movedAt ?? 0) ? shard + duplicateOffset : shard);
 }
 
 interface Extent extends StoredCopy {
   names: readonly StoredName[];
-  /** Length of the parts from the engine. */
+  /** Length of the parts from the engine. For a moved copy: of all its frames. */
   cutBytes: number;
 }
 
 interface ShardCopies {
+  /** The end of the last frame. */
+  end: number;
+  /** Length of the frames since the last `drop`. */
+  bytes: number;
   /** The newest complete copy. */
   complete?: Extent | undefined;
   /** A later copy without its end. `isRewrite`: the complete copy still gets all entries. */
@@ -37,6 +50,8 @@ export class CopyIndex {
     if (kind === 'synced') return;
     const copies = this.#copiesOf(shard);
     const { complete, begun } = copies;
+    copies.end = position + headerBytes + header.length;
+    copies.bytes += headerBytes + header.length;
     switch (kind) {
       case 'begin':
       case 'rewrite':
@@ -65,6 +80,10 @@ export class CopyIndex {
         this.#replace(copies, position);
         copies.complete = undefined;
         copies.begun = undefined;
+        copies.bytes = 0;
+        break;
+      case 'moved':
+        this.#adoptDuplicate(shard, position);
         break;
       default:
         kind satisfies never;
@@ -73,6 +92,19 @@ export class CopyIndex {
 
   complete(shard: number): StoredCopy | undefined {
     return this.#shards.get(shard)?.complete;
+  }
+
+  /** The end of the last frame of a shard. */
+  endOf(shard: number): number {
+    return this.#shards.get(shard)?.end ?? 0;
+  }
+
+  /** Call this after reading the log. Nobody continues the work of an earlier process, so it needs no files. */
+  forgetIncomplete(): void {
+    for (const [shard, copies] of this.#shards) {
+      copies.begun = undefined;
+      if (shard >= duplicateOffset) this.#shards.delete(shard);
+    }
   }
 
   /** The shard whose complete copy begins first. */
@@ -94,7 +126,7 @@ export class CopyIndex {
   /** All complete copies, by shard. */
   *copies(): Iterable<readonly [number, StoredCopy]> {
     for (const [shard, { complete }] of this.#shards) {
-      if (complete !== undefined) yield [shard, complete];
+      if (complete !== undefined && shard < duplicateOffset) yield [shard, complete];
     }
   }
 
@@ -112,6 +144,17 @@ export class CopyIndex {
     return from;
   }
 
+  #adoptDuplicate(shard: number, movedAt: number): void {
+    const { complete, begun, bytes } = this.#copiesOf(shard + duplicateOffset);
+    this.#shards.delete(shard + duplicateOffset);
+    // Its first files were removed after a later copy.
+    if (complete === undefined) return;
+    const copies = this.#copiesOf(shard);
+    this.#replace(copies, movedAt);
+    copies.complete = { ...complete, movedAt, cutBytes: bytes };
+    copies.begun = begun;
+  }
+
   #replace(copies: ShardCopies, until: number): void {
     const from = Math.min(
       copies.complete?.from ?? Number.POSITIVE_INFINITY,
@@ -123,7 +166,7 @@ export class CopyIndex {
   #copiesOf(shard: number): ShardCopies {
     let copies = this.#shards.get(shard);
     if (copies === undefined) {
-      copies = {};
+      copies = { end: 0, bytes: 0 };
       this.#shards.set(shard, copies);
     }
     return copies;

@@ -86,6 +86,7 @@ export class CopyLoad {
         this.#isOther = false;
         return;
       case 'drop':
+      case 'moved':
       case 'synced':
         return;
       default:

@@ -21,6 +21,7 @@ async function compactMs(times: number): Promise<number> {
     return stored > parts ? 'complete' : 'part';
   };
   const compaction = new LogCompaction({
+    moveCopy: async () => false,
     ...{ index, scheduler, source: { rewritePart }, bytesMin: 1_000 },
     log: { end: 0, waitingBytes: 0, whenWritten: (task) => task() },
   });

@@ -14,6 +14,8 @@ export interface LogCompactionOptions {
   readonly source: CopySource;
   readonly scheduler: Scheduler;
   readonly log: Pick<LogWriter, 'end' | 'waitingBytes' | 'whenWritten'>;
+  /** Stores a copy again that `source` doesn't have. Returns false if that is impossible now. */
+  readonly moveCopy: (shard: number) => Promise<boolean>;
   /** The log is not compacted below this length. */
   readonly bytesMin: number;
 }
@@ -28,7 +30,7 @@ export class LogCompaction {
 
   /** Call this after each sync. Stores each copy again at most once, until the rest of the log is short. */
   async compact(logBytes: number): Promise<void> {
-    const { index, bytesMin, log } = this.#options;
+    const { index, bytesMin, log, moveCopy } = this.#options;
     if (this.#isRunning) return;
     this.#isRunning = true;
     const roundFrom = log.end;
@@ -38,7 +40,9 @@ export class LogCompaction {
         if (excess <= 0) return;
         // Otherwise fast writes could fill the disk, and then nothing could be stored again.
         const hurry = Math.min(excess / limits.compactExcessMax, 1);
-        if (!(await this.#rewrite(index.oldest, limits.compactIdleTimes * (1 - hurry)))) return;
+        const shard = index.oldest;
+        const isRewritten = await this.#rewrite(shard, limits.compactIdleTimes * (1 - hurry));
+        if (!isRewritten && !(await moveCopy(shard))) return;
         await this.#pause(limits.busyMs);
         const from = index.complete(index.oldest)?.from ?? log.end;
         if (from >= roundFrom) return;

@@ -30,6 +30,8 @@ export const frameKinds = [
   'synced',
   /** As `name`, for a follower: the log of the copy continues. */
   'join',
+  /** The duplicate of the shard's copy is complete, and replaces it. */
+  'moved',
 ] as const;
 export type FrameKind = (typeof frameKinds)[number];
 
@@ -50,6 +52,9 @@ export interface FrameHeader extends FrameFields {
   readonly synced: number;
   readonly position: number;
 }
+
+/** The frames of a duplicate have the number of their shard plus this (idle-copies.ts). */
+export const duplicateOffset = 2 ** 24;
 
 export const headerBytes = 64;
 export const marker = Buffer.from('rdb1');

@@ -11,15 +11,16 @@ import type {
   LoadedLog,
   ReplicaVolume,
 } from '../replication/replica-volume.ts';
-import { CopyIndex } from './copy-index.ts';
+import { CopyIndex, isFrameOf, type StoredCopy } from './copy-index.ts';
 import { encodeNames, encodeShards } from './copy-names.ts';
 import type { Disk } from './disk.ts';
 import { watchProgress } from './disk-health.ts';
 import { VolumeError } from './errors.ts';
+import { IdleCopies } from './idle-copies.ts';
 import { limits } from './limits.ts';
 import { CopyLoad } from './load-copies.ts';
 import { LogCompaction } from './log-compaction.ts';
-import type { FrameFields } from './log-frame.ts';
+import { duplicateOffset, type FrameFields } from './log-frame.ts';
 import { logFileName, readLog } from './log-reader.ts';
 import { LogWriter } from './log-writer.ts';
 import { recoverLog } from './recover-log.ts';
@@ -52,6 +53,7 @@ export interface NodeVolumeOptions {
 }
 
 interface RequestedLoad {
+  readonly copy: StoredCopy;
   readonly load: CopyLoad;
   readonly resolve: (log: LoadedLog | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -88,7 +90,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   }
 
   async open(source: CopySource): Promise<ReadonlyMap<number, readonly StoredName[]>> {
-    const { folder, owner, disk, lock, scheduler, onFailure } = this.#options;
+    const { folder, owner, disk, lock, scheduler, onWarning, onFailure } = this.#options;
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
     this.#lock = await lock(folder);
     const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
@@ -115,9 +117,16 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
         onFailure(new VolumeError(`a sync of ${folder} failed: ${message}`));
       },
     });
+    const idleCopies = new IdleCopies({
+      ...{ disk, folder: this.#folder, index: this.#index, log: this.#writer, onWarning },
+      idleBytes: compactBytesMin,
+      append: (fields, content, names) => this.#append(fields, content, { names }),
+      isLoading: () => this.#isLoading || this.#loads.length > 0,
+    });
     this.#compaction = new LogCompaction({
       ...{ index: this.#index, source, scheduler, bytesMin: compactBytesMin },
       log: this.#writer,
+      moveCopy: (shard) => idleCopies.moveCopy(shard),
     });
     return new Map([...this.#index.copies()].map(([shard, { names }]) => [shard, names]));
   }
@@ -199,7 +208,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const pause = () => new Promise<void>((resolve) => scheduler.after(limits.busyMs, resolve));
     const load = new CopyLoad({ shard, from: copy.from, into, follows, pause });
     return new Promise((resolve, reject) => {
-      this.#loads.push({ load, resolve, reject });
+      this.#loads.push({ copy, load, resolve, reject });
       // The Leases of all shards arrive together. So one pass through the log loads all copies.
       scheduler.after(limits.gatherLoadsMs, () => void this.#loadCopies());
     });
@@ -302,12 +311,13 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       await new Promise<void>((resolve) => this.whenWritten(resolve));
       const { disk } = this.#options;
       const end = await readLog(disk, this.#folder, { from, until }, async (header, content) => {
-        const requested = loads.get(header.shard);
-        if (requested === undefined || header.position < requested.load.from) return;
+        const shard = header.shard % duplicateOffset;
+        const requested = loads.get(shard);
+        if (requested === undefined || !isFrameOf(header, shard, requested.copy)) return;
         try {
           await requested.load.add(header, content);
         } catch (error) {
-          loads.delete(header.shard);
+          loads.delete(shard);
           requested.reject(error);
         }
       });

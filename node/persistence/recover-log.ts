@@ -23,6 +23,7 @@ export interface LogToIndex {
 export async function recoverLog(log: LogToIndex): Promise<{ position: number; files: number[] }> {
   const { disk, folder, onProgress } = log;
   const { position, lost, synced } = await indexLog(log);
+  log.index.forgetIncomplete();
   // The newest file goes first, so that a second failure leaves no gap.
   for (const { path } of lost.toReversed()) await disk.remove(path);
   const files = await listLogFiles(disk, folder);
