@@ -1,6 +1,6 @@
 /** Completes a stream that is too long for `RESTORE`, after `XADD` has written its entries. Imports and restores use this. */
 import type { Words } from '../redis/command-buffer.ts';
-import { streamCounterMax } from './limits.ts';
+import { partElementsMax, streamCounterMax } from './limits.ts';
 
 /** Everything of a stream except its entries. IDs have the form `1-0`. */
 export interface StreamState {
@@ -33,9 +33,9 @@ export function* streamStateCommands(key: Uint8Array, stream: StreamState): Gene
     const count = read === -1n ? read : counterOf(read);
     yield ['XGROUP', 'CREATE', key, name, lastId, 'MKSTREAM', 'ENTRIESREAD', count];
     for (const consumer of consumers) yield ['XGROUP', 'CREATECONSUMER', key, name, consumer];
-    for (const { id, consumer, deliveredAtMs, deliveries } of pending) {
+    for (const { ids, consumer, deliveredAtMs, deliveries } of joinDeliveries(pending)) {
       const options = ['TIME', deliveredAtMs, 'RETRYCOUNT', counterOf(deliveries)];
-      yield ['XCLAIM', key, name, consumer, 0, id, ...options, 'FORCE', 'JUSTID'];
+      yield ['XCLAIM', key, name, consumer, 0, ...ids, ...options, 'FORCE', 'JUSTID'];
     }
   }
   // RESTORE accepts numbers that contradict each other, but XSETID doesn't.
@@ -45,6 +45,27 @@ export function* streamStateCommands(key: Uint8Array, stream: StreamState): Gene
     ...['XSETID', key, lastId, 'ENTRIESADDED', added < length ? length : added],
     ...['MAXDELETEDID', numberOfId(deletedId) > numberOfId(lastId) ? lastId : deletedId],
   ];
+}
+
+type Delivery = Omit<PendingEntry, 'id'> & { readonly ids: string[] };
+
+/** Each `XCLAIM` copies all pending entries of the stream. So neighbours that only differ in their ID share one. */
+function* joinDeliveries(pending: Iterable<PendingEntry>): Generator<Delivery> {
+  let last: Delivery | undefined;
+  for (const { id, ...entry } of pending) {
+    if (
+      last?.deliveredAtMs === entry.deliveredAtMs &&
+      last.deliveries === entry.deliveries &&
+      last.consumer.equals(entry.consumer) &&
+      last.ids.length < partElementsMax
+    ) {
+      last.ids.push(id);
+      continue;
+    }
+    if (last !== undefined) yield last;
+    last = { ...entry, ids: [id] };
+  }
+  if (last !== undefined) yield last;
 }
 
 /** After an overflow a counter is negative, which no command accepts. */
