@@ -288,7 +288,7 @@ class BatchRun {
       // By then, Redis commands can have sealed the next batch. So overdue operations don't wait that long.
       const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.overdueMs;
       const isFrozen = parked?.status === 'park' && parked.reason === ParkReason.Frozen;
-      await (isOverdue && isFrozen ? Promise.race([changed, batches.nextEnd(shard)]) : changed);
+      await (isOverdue && isFrozen ? batches.nextEnd(shard, changed) : changed);
       waiting = await this.#retryInTime(waiting, sinceMs);
     }
     return waiting;

@@ -35,7 +35,7 @@ export class Batches {
   readonly #options: BatchesOptions;
   /** The index is the shard. */
   readonly #waiting: (readonly Waiting[])[] = [];
-  readonly #nextEnds = new Map<number, PromiseWithResolvers<void>>();
+  readonly #endWaiters = new Map<number, Set<() => void>>();
 
   constructor(options: BatchesOptions) {
     this.#options = options;
@@ -69,16 +69,20 @@ export class Batches {
     return promises;
   }
 
-  /** Resolves at the next outcome of a batch of this shard. Only the replication home learns all of them. */
-  nextEnd(shard: number): Promise<void> {
-    const end = this.#nextEnds.get(shard) ?? Promise.withResolvers<void>();
-    this.#nextEnds.set(shard, end);
-    return end.promise;
+  /**
+   * Resolves at the next outcome of a batch of this shard, or with `latest`. Only the replication home learns all
+   * outcomes. There the caller continues before the next batch is sealed.
+   */
+  async nextEnd(shard: number, latest: Promise<unknown>): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const waiters = this.#endWaiters.get(shard) ?? new Set();
+    this.#endWaiters.set(shard, waiters.add(resolve));
+    await Promise.race([promise, latest]).finally(() => waiters.delete(resolve));
   }
 
   resolve(shard: number, batch: number, outcome: Outcome): void {
-    this.#nextEnds.get(shard)?.resolve();
-    this.#nextEnds.delete(shard);
+    for (const wake of this.#endWaiters.get(shard) ?? []) wake();
+    this.#endWaiters.delete(shard);
     const waiting = this.#waiting[shard];
     if (waiting === undefined) return;
     const resolved = waiting.find((one) => one.batch === batch);

@@ -10,10 +10,15 @@ import {
   runBytes,
 } from '../engine/testing/engine-harness.ts';
 import { Compressor } from './compressor.ts';
+import { Evictor } from './evictor.ts';
 import { Sweeper } from './sweeper.ts';
 
 const nowMs = 1_000_000;
 const keys = 20_000;
+const services = {
+  batches: { hold: () => 0 },
+  clock: { nowMs: () => nowMs + 10, monotonicMs: () => performance.now() },
+};
 
 function fillShard(commandOf: (index: number) => string[]): Harness {
   const harness = makeHarness({ shards: 1, budgetBytes: 64 * 2 ** 20 });
@@ -22,10 +27,13 @@ function fillShard(commandOf: (index: number) => string[]): Harness {
 }
 
 /** Timers only see a batch in flight. Returns the most batches in a row that had no room for the client. */
-async function writeUntil(harness: Harness, isDone: () => boolean): Promise<number> {
+async function writeUntil(
+  harness: Harness,
+  isDone: () => boolean,
+  onCommit?: () => void,
+): Promise<number> {
   const { engine } = harness;
   engine.setReplicated(0, true);
-  const services = { batches: { hold: () => 0 }, clock: { nowMs: () => nowMs + 10 } };
   const sweeper = new Sweeper({ ...services, engine, thread: 0, threads: 1 });
   using _compressor = new Compressor(engine);
   using _stop = { [Symbol.dispose]: () => sweeper.stop() };
@@ -38,6 +46,7 @@ async function writeUntil(harness: Harness, isDone: () => boolean): Promise<numb
     await nextTurn();
     engine.commit(0);
     sweeper.handleCommit(0);
+    onCommit?.();
   }
   return mostMissed;
 }
@@ -58,6 +67,29 @@ describe('a shard that always has a batch in flight', function () {
     run(harness, ['DEL', 'set'], nowMs);
     await writeUntil(harness, () => harness.engine.memoryStatistics().records < 1_000);
   });
+
+  for (const [full, valueBytes] of [
+    ['leader', 2_520],
+    ['follower', 1_000],
+  ] as const) {
+    it(`evicts keys for its full ${full}`, async () => {
+      const harness = fillShard((index) => ['SET', `${index}`, 'x'.repeat(valueBytes)]);
+      const { engine } = harness;
+      const followers = full === 'leader' ? [] : [{ freeBytes: 0, budgetBytes: 64 * 2 ** 20 }];
+      const evictor = new Evictor({
+        ...services,
+        engine,
+        policy: 'EvictLRU',
+        followerMemory: () => followers,
+      });
+      using _stop = { [Symbol.dispose]: () => evictor.stop() };
+      await writeUntil(
+        harness,
+        () => engine.evictedKeys() > 1_000,
+        () => evictor.handleCommit(),
+      );
+    });
+  }
 
   it('is compressed', async () => {
     const harness = fillShard((index) => ['SET', `${index}`, `${index} is a number. `.repeat(10)]);

@@ -118,7 +118,10 @@ class DataThread {
       const home = new HomeEnd(start.links, (shard) => this.#onGathered(shard));
       const host = this.#startHost(start.link, {
         onResolved: (batch, outcome) => {
-          if (outcome === 'committed') this.#sweeper.handleCommit(batch.shard);
+          if (outcome === 'committed') {
+            this.#sweeper.handleCommit(batch.shard);
+            this.#evictor.handleCommit();
+          }
           batches.resolve(batch.shard, batch.batch, outcome);
           this.#resp?.batchOver(batch.shard);
           home.resolved(batch, outcome);

@@ -10,6 +10,7 @@ import type { NodeMemory } from '../replication/follower-memory.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { ledShards } from '../runtime/led-shards.ts';
 import { processLimits } from './limits.ts';
+import { TimeShare } from './time-share.ts';
 
 export interface EvictorOptions {
   readonly engine: Engine;
@@ -53,6 +54,11 @@ export class Evictor {
    * also if another one has already made room.
    */
   readonly #missingSums = new Map<number, number>();
+  /** These sums at the last check, if it has begun an eviction. */
+  #dueSums: ReadonlyMap<number, number> | undefined;
+  /** The rest of an eviction that has found no key, probably because of batches in flight. */
+  #waitingBytes = 0;
+  readonly #commitTime = new TimeShare();
   #timer: NodeJS.Timeout | undefined;
   #nextSlice: NodeJS.Immediate | undefined;
   #isStopped = false;
@@ -70,6 +76,19 @@ export class Evictor {
     this.#policy = policy;
     this.#options.engine.setEvictionPolicy(policy, this.#spareBytes);
     this.#schedule(0);
+  }
+
+  /** Continues an eviction that has waited for a batch. See `Sweeper.handleCommit`. */
+  handleCommit(): void {
+    if (this.#waitingBytes <= 0 || this.#nextSlice !== undefined || this.#isStopped) return;
+    this.#commitTime.runSlices(() => {
+      this.#clearMissing();
+      if (this.#dueSums !== undefined) this.#reportMissing(this.#dueSums, 0);
+      const bytes = Math.min(this.#waitingBytes, this.#options.engine.bytesToEvict());
+      const evicted = bytes > 0 ? this.#evictSlice(bytes) : 0;
+      this.#waitingBytes = bytes - evicted;
+      return evicted > 0 && evicted < bytes;
+    });
   }
 
   stop(): void {
@@ -99,8 +118,7 @@ export class Evictor {
    */
   #checkCopies(): void {
     const { engine, clock, followerMemory } = this.#options;
-    for (const shard of this.#fullShards) engine.setFollowerMissing(shard, 0);
-    this.#fullShards = [];
+    this.#clearMissing();
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#followersMs) return;
     // A node with much free memory checks less often. The engine takes the share of a shard from the data of this
@@ -127,12 +145,18 @@ export class Evictor {
       sums.set(shard, sum);
       isStepDue ||= sum >= spareBytes * processLimits.evictionStepSpares;
     }
+    this.#dueSums = isStepDue ? new Map(sums) : undefined;
     if (isStepDue) {
       this.#reportMissing(sums, 0);
       sums.clear();
     } else if (early.size > 0) {
       this.#reportMissing(early, rangeBytes);
     }
+  }
+
+  #clearMissing(): void {
+    for (const shard of this.#fullShards) this.#options.engine.setFollowerMissing(shard, 0);
+    this.#fullShards = [];
   }
 
   #reportMissing(bytesOfShards: ReadonlyMap<number, number>, earlyRangeBytes: number): void {
@@ -148,12 +172,19 @@ export class Evictor {
     return this.#budgetBytes - used < 4 * this.#spareBytes;
   }
 
-  /** Runs one slice, and the next one after the sockets had their turn. */
-  #evict(bytes: number): void {
+  /** Returns the evicted bytes. */
+  #evictSlice(bytes: number): number {
     const { engine, batches, clock } = this.#options;
     const random = randomBytes(8).readBigInt64LE();
     const evicted = engine.evict(bytes, random, clock.nowMs(), clock.monotonicMs());
     batches.hold(undefined);
+    return evicted;
+  }
+
+  /** Runs one slice, and the next one after the sockets had their turn. */
+  #evict(bytes: number): void {
+    const evicted = this.#evictSlice(bytes);
+    this.#waitingBytes = evicted === 0 ? bytes : 0;
     if (evicted === 0 || evicted >= bytes) {
       this.#schedule(processLimits.evictionPauseMs);
       return;

@@ -26,8 +26,8 @@ export const processLimits = {
    */
   sweepMs: 100,
   /**
-   * After commits, sweeps use at most this share of the time, and this time at once. Compaction and compression
-   * together get the same. More: replies wait longer. Less: fast writes can outrun this work.
+   * After commits, sweeps use at most this share of the time, and this time at once. Eviction gets the same, and so do
+   * compaction and compression together. More: replies wait longer. Less: fast writes can outrun this work.
    */
   betweenBatchesShare: 1 / 4,
   betweenBatchesMsMax: 1.5,

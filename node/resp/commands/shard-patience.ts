@@ -15,11 +15,13 @@ export class ShardPatience {
 
   /** Returns false if the time is over. */
   async wait(): Promise<boolean> {
-    const { engine, clock, settings } = this.#services;
+    const { engine, batches, clock, settings } = this.#services;
     const nowMs = clock.monotonicMs();
     if (this.#deadlineMs === 0) this.#deadlineMs = nowMs + 2 * settings().promiseMilliseconds;
     if (nowMs >= this.#deadlineMs) return false;
-    await engine.waitForShard(this.#shard, Math.ceil(this.#deadlineMs - nowMs));
+    const changed = engine.waitForShard(this.#shard, Math.ceil(this.#deadlineMs - nowMs));
+    // That wait ends in a later turn, when steady writes have sealed the next batch.
+    await batches.nextEnd(this.#shard, changed);
     return true;
   }
 
