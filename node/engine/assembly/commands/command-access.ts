@@ -185,6 +185,8 @@ export function startWithoutPromise(thread: Thread, shard: Shard): i32 {
 export function startWrite(thread: Thread, shard: Shard): i32 {
   const reason = admitWrite(thread, shard);
   if (reason != MAY_RUN) return refuseCommand(thread, shard, reason);
+  // Code that reads and writes share can call `mayAnswer`.
+  thread.leadership = shard.batchLeadership;
   countOperation(thread, shard);
   return PROCEED;
 }
