@@ -94,6 +94,11 @@ export class CopyIndex {
     return this.#shards.get(shard)?.complete;
   }
 
+  /** Whether a later copy of this shard is being stored. */
+  hasBegun(shard: number): boolean {
+    return this.#shards.get(shard)?.begun !== undefined;
+  }
+
   /** The end of the last frame of a shard. */
   endOf(shard: number): number {
     return this.#shards.get(shard)?.end ?? 0;
@@ -145,14 +150,14 @@ export class CopyIndex {
   }
 
   #adoptDuplicate(shard: number, movedAt: number): void {
-    const { complete, begun, bytes } = this.#copiesOf(shard + duplicateOffset);
+    const { complete, bytes } = this.#copiesOf(shard + duplicateOffset);
     this.#shards.delete(shard + duplicateOffset);
     // Its first files were removed after a later copy.
     if (complete === undefined) return;
     const copies = this.#copiesOf(shard);
     this.#replace(copies, movedAt);
     copies.complete = { ...complete, movedAt, cutBytes: bytes };
-    copies.begun = begun;
+    copies.begun = undefined;
   }
 
   #replace(copies: ShardCopies, until: number): void {

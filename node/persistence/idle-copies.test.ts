@@ -115,6 +115,26 @@ describe('a stored copy that the node does not load', function () {
     });
   }
 
+  it('can be replaced by a snapshot that has paused for a long time', async () => {
+    const disk = new FakeDisk();
+    await storeIdleCopy(disk);
+    const opened = await openWithBusyShard(disk);
+    const { volume } = opened;
+    volume.beginCopy(idle, secondName, start);
+    volume.storeCut(idle, Buffer.from('first'), 0);
+    await writeBusyShard(opened, 20);
+    volume.storeCut(idle, Buffer.from('second'), 0);
+    volume.endCopy(idle, Buffer.from('end'), 0);
+    for (const count of [1, 20]) {
+      await writeBusyShard(opened, count);
+      for (const one of [opened, await openVolume(disk.copy())]) {
+        const { steps } = await describeIdleCopy(one);
+        expect(steps).to.deep.equal(['create', 'first', 'second', 'end']);
+      }
+    }
+    expect(opened.warnings).to.deep.equal([]);
+  });
+
   it('keeps no file if an earlier process has not completed it', async () => {
     const disk = new FakeDisk();
     const { volume } = await openVolume(disk);

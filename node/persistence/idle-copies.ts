@@ -44,6 +44,8 @@ export class IdleCopies {
     const isUnused = (): boolean => index.endOf(shard) === until && !isLoading();
     const hasWaited = log.end - Math.max(until, this.#waitsFrom) >= idleBytes;
     if (copy === undefined || !hasWaited || !isUnused()) return false;
+    // A snapshot that has paused can continue, and then needs its first frames in their place.
+    if (index.hasBegun(shard)) return false;
     this.#appendEmpty('drop', shard + duplicateOffset);
     try {
       await this.#writeDuplicate(shard, { copy, until });
