@@ -88,6 +88,7 @@ describe('a shard that always has a batch in flight', function () {
         () => engine.evictedKeys() > 1_000,
         () => evictor.handleCommit(),
       );
+      if (full === 'follower') expect(engine.bytesToEvict(), 'for other threads').to.equal(0);
     });
   }
 

@@ -87,6 +87,8 @@ export class Evictor {
       const bytes = Math.min(this.#waitingBytes, this.#options.engine.bytesToEvict());
       const evicted = bytes > 0 ? this.#evictSlice(bytes) : 0;
       this.#waitingBytes = bytes - evicted;
+      // Otherwise other threads would evict these bytes again and again.
+      this.#clearMissing();
       return evicted > 0 && evicted < bytes;
     });
   }
