@@ -2030,7 +2030,7 @@ spec:
                       maximum: 128
                     from:
                       description: >-
-                        Sources that may connect to the ports 6379, 6380 and 7379, in the format of `from`
+                        Sources that may connect to the ports 6379, 6380, 7379 and 26379, in the format of `from`
                         in a NetworkPolicy. Default: everybody.
                       type: array
                       maxItems: 64

@@ -69,7 +69,7 @@ export const externalPort = 6381;
 /** The same for the external address of a single node, where clients get redirects. */
 export const externalNodePort = 6382;
 
-/** Port of the Service for clients that ask Redis Sentinel. The port `any` answers them, too. */
+/** The port `sentinel` of a node and of the Service, for clients that ask Redis Sentinel. */
 export const sentinelPort = 26_379;
 
 /** Mount path of the ConfigMap. */

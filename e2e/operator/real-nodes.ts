@@ -215,6 +215,7 @@ export class RealNodes implements AsyncDisposable {
     if (known !== undefined) return known;
     const ports = {
       RDB_RESP_PORT: String(await freePort()),
+      RDB_SENTINEL_PORT: String(await freePort()),
       RDB_ANY_PORT: String(await freePort()),
       RDB_GRPC_PORT: String(await freePort()),
       RDB_PEER_PORT: String(await freePort()),

@@ -29,6 +29,8 @@ export const attacks: Readonly<Record<string, Attack>> = {
       resp,
       Buffer.concat(Array<Buffer>(100).fill(encodeCommand('ECHO', 'x'.repeat(100_000)))),
     ),
+  'questions to Sentinel whose replies are never read': ({ sentinel }) =>
+    holdConnections(sentinel, 'HELLO 3\r\nPSUBSCRIBE *\r\nSENTINEL MASTERS\r\n'.repeat(1_000)),
   'a name of 15 MiB': ({ resp }) =>
     holdConnections(resp, encodeCommand('HELLO', '2', 'SETNAME', 'n'.repeat(15 * mebibyte)), 4),
   'random pipelines that end abruptly': sendRandomPipelines,

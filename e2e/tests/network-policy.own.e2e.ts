@@ -18,8 +18,8 @@ import { PolicyEngine } from '../support/policy-engine.ts';
 
 const namespace = 'e2e-network-policy';
 const name = 'guarded';
-const ports = [6379, 6380, 7379, 8379, 9121] as const;
-const [resp, any, grpc, peer, metrics] = ports;
+const ports = [6379, 6380, 26_379, 7379, 8379, 9121] as const;
+const [resp, any, sentinel, grpc, peer, metrics] = ports;
 const changedMs = 30_000;
 
 describe('the NetworkPolicy of a cluster', function () {
@@ -64,14 +64,14 @@ describe('the NetworkPolicy of a cluster', function () {
     });
 
   it('lets other pods reach only the ports for clients', async () => {
-    expect(await openFrom('stranger')).to.deep.equal([resp, any, grpc]);
+    expect(await openFrom('stranger')).to.deep.equal([resp, any, sentinel, grpc]);
   });
 
   it('lets nodes reach each other, and the operator read figures', async () => {
-    expect(await openFrom(`${name}-0`)).to.deep.equal([resp, any, grpc, peer]);
+    expect(await openFrom(`${name}-0`)).to.deep.equal([resp, any, sentinel, grpc, peer]);
     const [operator] = await operatorPods();
     const open = await openFrom(operator?.metadata.name ?? '', operatorNamespace);
-    expect(open).to.deep.equal([resp, any, grpc, metrics]);
+    expect(open).to.deep.equal([resp, any, sentinel, grpc, metrics]);
   });
 
   it('lets a new pod in, which becomes ready and catches up', async () => {
@@ -87,7 +87,7 @@ describe('the NetworkPolicy of a cluster', function () {
 
   it('admits the sources in the spec', async () => {
     await patch({ monitoring: { from: [{ podSelector: { matchLabels: { app: 'stranger' } } }] } });
-    await opened([resp, any, grpc, metrics]);
+    await opened([resp, any, sentinel, grpc, metrics]);
     await patch({ clients: { from: [{ ipBlock: { cidr: '192.0.2.0/24' } }] } });
     await opened([metrics]);
   });
@@ -98,6 +98,6 @@ describe('the NetworkPolicy of a cluster', function () {
     const gone = await tryKubectl(['get', 'networkpolicy', name, '-n', namespace]);
     expect(gone.stderr).to.contain('NotFound');
     await patch({ networkPolicy: 'Managed', clients: null, monitoring: null });
-    await opened([resp, any, grpc]);
+    await opened([resp, any, sentinel, grpc]);
   });
 });

@@ -184,6 +184,9 @@ describe('users and TLS', function () {
     expect(await redis(host, tls(), 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'any')).to.equal(
       `${name}.${namespace}.svc\n6379`,
     );
+    const atSentinel = [...tls(), '-p', '26379'];
+    expect(await redis(host, atSentinel, 'PING')).to.equal('PONG');
+    expect(await redis(host, atSentinel, 'GET', 'a')).to.contain('unknown command');
     expect(await readCa()).to.equal(known);
     expect(await redis(host, shop, 'ACL', 'WHOAMI')).to.equal('shop');
   });

@@ -52,6 +52,12 @@ export const accessLimits = {
   strangerStepsAtOnceMax: 5,
   /** A first command with a login up to this length doesn't wait for its turn. Longer: strangers can delay heartbeats. */
   promptLoginBytesMax: 256,
+  /**
+   * Subscriptions of a connection to the port `sentinel`, and the length of their names. rueidis needs six.
+   * More: strangers can use memory that no other bound counts.
+   */
+  sentinelSubscriptionsMax: 16,
+  sentinelChannelBytesMax: 32,
   /** The longest login is HELLO 3 AUTH user password SETNAME name. */
   loginArgumentsMax: 7,
   /** TLS records of a connection without a login in one turn. A login fits even if each byte has its own record. */

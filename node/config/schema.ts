@@ -114,6 +114,13 @@ export const settings = {
     fallback: 6380,
     meaning: 'Port `any` of the Redis protocol, for all clients. It executes every command.',
   }),
+  sentinelPort: integer({
+    name: 'RDB_SENTINEL_PORT',
+    ...port,
+    fallback: 26_379,
+    meaning:
+      'Port `sentinel`, for clients of Redis Sentinel. It has no data, and needs no password.',
+  }),
   externalPort: integer({
     name: 'RDB_EXTERNAL_PORT',
     ...port,

@@ -11,13 +11,15 @@ export interface NodePorts {
   readonly any: number;
   /** Redis protocol for cluster clients. */
   readonly resp: number;
+  /** For clients of Redis Sentinel. */
+  readonly sentinel: number;
   readonly grpc: number;
   readonly peer: number;
   readonly metrics: number;
 }
 
-/** Distances from a node's port `any`, so that the first node has 6379, 7379, 8379, 9121, 9379. */
-const offsets = { grpc: 1_000, peer: 2_000, metrics: 2_742, resp: 3_000 } as const;
+/** Distances from a node's port `any`, so that the first node has 6379, 7379, 8379, 8879, 9121, 9379. */
+const offsets = { grpc: 1_000, peer: 2_000, sentinel: 2_500, metrics: 2_742, resp: 3_000 } as const;
 const portMax = 65_535;
 
 /** Returns the ports of all nodes. Throws LocalClusterError if one would be above 65535. */
@@ -29,6 +31,7 @@ export function planPorts(base: number, nodes: number): NodePorts[] {
   return Array.from({ length: nodes }, (_, ordinal) => ({
     any: base + ordinal,
     resp: base + offsets.resp + ordinal,
+    sentinel: base + offsets.sentinel + ordinal,
     grpc: base + offsets.grpc + ordinal,
     peer: base + offsets.peer + ordinal,
     metrics: base + offsets.metrics + ordinal,

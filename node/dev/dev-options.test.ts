@@ -75,6 +75,7 @@ describe('ports of the local cluster', () => {
       resp: 9381,
       grpc: 7381,
       peer: 8381,
+      sentinel: 8881,
       metrics: 9123,
     });
   });

@@ -32,6 +32,7 @@ export async function freePorts(nodes: number): Promise<NodePorts[]> {
     all.push({
       any: await freePort(),
       resp: await freePort(),
+      sentinel: await freePort(),
       grpc: await freePort(),
       peer: await freePort(),
       metrics: await freePort(),

@@ -95,6 +95,7 @@ function greeting(
 
   Redis    ${localhost}  ${of('any')}
   cluster  ${localhost}  ${of('resp')}
+  Sentinel ${localhost}  ${of('sentinel')}
   gRPC     ${localhost}  ${of('grpc')}
   peers    ${localhost}  ${of('peer')}
   metrics  ${localhost}  ${of('metrics')}

@@ -42,6 +42,7 @@ export function environmentOf(
     RDB_ADVERTISE_HOST: localhost,
     RDB_ANY_PORT: String(own.any),
     RDB_RESP_PORT: String(own.resp),
+    RDB_SENTINEL_PORT: String(own.sentinel),
     RDB_GRPC_PORT: String(own.grpc),
     RDB_PEER_PORT: String(own.peer),
     RDB_METRICS_PORT: String(own.metrics),

@@ -18,23 +18,28 @@ describe('a client of Redis Sentinel', function () {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  const open = (options: { readonly sentinelPassword?: string } = {}): Redis =>
+  const open = (
+    port: 'sentinel' | 'any',
+    options: { readonly sentinelPassword?: string } = {},
+  ): Redis =>
     new Redis({
-      sentinels: cluster.ports.map(({ any: port }) => ({ host: localhost, port })),
+      sentinels: cluster.ports.map((ports) => ({ host: localhost, port: ports[port] })),
       ...{ name: 'shop-master', password: 'secret', ...options },
     }).on('error', () => undefined);
 
-  it('uses every key, also without a password for Sentinel', async () => {
-    for (const options of [{}, { sentinelPassword: 'secret' }]) {
-      const redis = open(options);
-      for (let index = 0; index < 20; index++) await redis.set(`key:${index}`, index);
-      expect(await redis.mget('key:1', 'key:7')).to.deep.equal(['1', '7']);
-      redis.disconnect();
-    }
-  });
+  for (const port of ['sentinel', 'any'] as const) {
+    it(`uses every key, also without a password for the port ${port}`, async () => {
+      for (const options of [{}, { sentinelPassword: 'secret' }]) {
+        const redis = open(port, options);
+        for (let index = 0; index < 20; index++) await redis.set(`key:${index}`, index);
+        expect(await redis.mget('key:1', 'key:7')).to.deep.equal(['1', '7']);
+        redis.disconnect();
+      }
+    });
+  }
 
   it('connects to another node when its own one ends', async () => {
-    const redis = open();
+    const redis = open('sentinel');
     await redis.set('before', 1);
     await cluster.until((all) => all.every(({ inSync }) => inSync.length === 3), {
       timeoutMs: 60_000,

@@ -16,6 +16,8 @@ export class Client {
   readonly localAddress: string;
   /** The client uses an external port, so it can't reach the nodes at their own addresses. */
   readonly isExternal: boolean;
+  /** The client uses the port `sentinel`, so its user never changes. */
+  readonly isSentinel: boolean;
   /** This node forwards the commands of the client to their leaders, as on the port `any`. */
   readonly isForwarded: boolean;
   /** Monotonic milliseconds. */
@@ -82,12 +84,14 @@ export class Client {
     readonly nowMs: number;
     readonly user: User;
     readonly isExternal?: boolean;
+    readonly isSentinel?: boolean;
     readonly isForwarded?: boolean;
   }) {
     this.id = options.id;
     this.address = options.address;
     this.localAddress = options.localAddress;
     this.isExternal = options.isExternal ?? false;
+    this.isSentinel = options.isSentinel ?? false;
     this.isForwarded = options.isForwarded ?? false;
     this.bornMs = options.nowMs;
     this.user = options.user;

@@ -20,6 +20,7 @@ import type { CommandRunner, RunnerOptions } from './command-runner.ts';
 import { type Container, fits, word } from './commands/command.ts';
 import { isKey, keysOf } from './commands/command-keys.ts';
 import { serverCommands } from './commands/index.ts';
+import { findSentinelPortProblem, sentinelUser } from './commands/sentinel-port.ts';
 import { isForeign, unknownCommand } from './dispatch.ts';
 import { noRoomForInput } from './input-allowance.ts';
 import { ShownCommands } from './monitor/shown-commands.ts';
@@ -389,6 +390,7 @@ function findUsersProblem(user: User, database: number): string | undefined {
     const words = allWords();
     return isForeign(word(words[0])) ? undefined : unknownCommand(words);
   }
+  if (user === sentinelUser) return findSentinelPortProblem(row.name, reader.count);
   // The engine replies with the error.
   if (!fits(row.arity, reader.count) || row.flags.includes('no_auth')) return undefined;
   if (!user.isLoggedIn) {
@@ -408,9 +410,8 @@ function findUsersProblem(user: User, database: number): string | undefined {
 }
 
 /**
- * Most clients of Redis Sentinel have no password for it. They introduce themselves, check its role, ask for the
- * master (SENTINEL has the flag `no_auth`), and can wait for another master on a channel. r_db sends
- * no message there.
+ * Outside of Kubernetes, clients of Redis Sentinel ask at the port for data, mostly without a password.
+ * They introduce themselves, check the role, ask for the master (SENTINEL has the flag `no_auth`), and wait for another one.
  */
 function isForSentinel({ name }: CommandRow): boolean {
   if (name === 'ROLE') return true;

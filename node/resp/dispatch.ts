@@ -7,6 +7,7 @@ import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import { type Caller, fits, type ServerCommand, shownText, word } from './commands/command.ts';
 import { serverCommands } from './commands/index.ts';
+import { sentinelPortCommands } from './commands/sentinel-port.ts';
 import type { InputAllowance } from './input-allowance.ts';
 import { noRoomForArguments, reserveSearchArguments } from './long-searches.ts';
 import { eventTypesCommand } from './notifications/event-types-command.ts';
@@ -51,7 +52,7 @@ export class Dispatcher {
     }
     // A caller without a connection is another node.
     const command =
-      serverCommands.get(name) ??
+      (connection.client.isSentinel ? sentinelPortCommands : serverCommands).get(name) ??
       (connection.subscriber === undefined ? nodeCommands.get(name) : undefined);
     const row = commandNumber(name);
     if (command === undefined) {

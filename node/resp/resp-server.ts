@@ -17,6 +17,7 @@ import { BrokenWaiters } from './broken-waiters.ts';
 import { ClientPause } from './client-pause.ts';
 import { ClientPlaces } from './client-places.ts';
 import { Client } from './client-state.ts';
+import { sentinelUser } from './commands/sentinel-port.ts';
 import { ConnectionDrain } from './connection-drain.ts';
 import { answerQuestion } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
@@ -45,6 +46,7 @@ interface Entrance {
   /** Executes the commands of connections to this port. Undefined: this node does. */
   readonly router?: RequestRouter;
   readonly isExternal: boolean;
+  readonly isSentinel?: boolean;
 }
 
 const smallBounds = {
@@ -65,7 +67,7 @@ export class RespServer {
   readonly #brokenWaiters = new BrokenWaiters(this.#connections);
   readonly #movedChannels: MovedChannels;
   readonly #places: ClientPlaces;
-  /** The ports `direct` and `any`, and both external ones, as far as they are open. */
+  /** All open ports. `direct` and `any` come first. */
   readonly #listeners: Listeners[] = [];
   readonly #timer: NodeJS.Timeout;
   readonly #times: Times;
@@ -73,7 +75,7 @@ export class RespServer {
   #router: RequestRouter | undefined;
   #scriptSharing: ScriptSharing | undefined;
   #eventTypesSharing: EventTypesSharing | undefined;
-  #external: Promise<void> | undefined;
+  #external: Promise<ExternalPorts> | undefined;
   /** Set when the node shuts down. */
   #drain: ConnectionDrain | undefined;
   /** When the next tick is due, monotonic milliseconds. */
@@ -181,24 +183,31 @@ export class RespServer {
    * Opens the ports for clients outside of Kubernetes, once. The common one is a port `any`, and that of this node is a
    * port `direct`. Only the addresses in their replies differ. Rejects with the error of `listen`.
    */
-  async openExternal(ports: ExternalPorts): Promise<void> {
+  async openExternal(ports: ExternalPorts): Promise<ExternalPorts> {
     this.#external ??= this.#listenExternal(ports);
     try {
-      await this.#external;
+      return await this.#external;
     } catch (error) {
       this.#external = undefined;
       throw error;
     }
   }
 
-  async #listenExternal({ port, nodePort }: ExternalPorts): Promise<void> {
+  async #listenExternal({ port, nodePort }: ExternalPorts): Promise<ExternalPorts> {
     const router = this.#router;
     if (router === undefined) throw new Error('the port external needs the port any');
-    await this.#listen(port, { router, isExternal: true });
-    await this.#listen(nodePort, { isExternal: true });
+    return {
+      port: await this.#listen(port, { router, isExternal: true }),
+      nodePort: await this.#listen(nodePort, { isExternal: true }),
+    };
   }
 
-  async #listen(port: number, entrance: Entrance): Promise<void> {
+  /** Opens the port for clients of Redis Sentinel, and returns its number. Rejects with the error of `listen`. */
+  openSentinel(port: number): Promise<number> {
+    return this.#listen(port, { isExternal: false, isSentinel: true });
+  }
+
+  async #listen(port: number, entrance: Entrance): Promise<number> {
     const { host, reusePort } = this.#options;
     const listeners = await Listeners.open({
       host,
@@ -216,6 +225,7 @@ export class RespServer {
       onConnection: (socket) => this.#accept(socket, entrance),
     });
     this.#listeners.push(listeners);
+    return listeners.port;
   }
 
   get port(): number {
@@ -225,11 +235,6 @@ export class RespServer {
   /** The port `any`; 0 if it is not open. */
   get anyPort(): number {
     return this.#listeners[1]?.port ?? 0;
-  }
-
-  /** Both are 0 if they are not open. */
-  get externalPorts(): ExternalPorts {
-    return { port: this.#listeners[2]?.port ?? 0, nodePort: this.#listeners[3]?.port ?? 0 };
   }
 
   /**
@@ -358,7 +363,7 @@ export class RespServer {
       address: `${showHost(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
       localAddress: `${showHost(socket.localAddress)}:${socket.localPort ?? 0}`,
       nowMs: this.#services.clock.monotonicMs(),
-      user: this.#services.users.guest,
+      user: entrance.isSentinel ? sentinelUser : this.#services.users.guest,
       ...entrance,
       isForwarded: router !== undefined,
     });

@@ -303,6 +303,7 @@ class DataThread {
       return;
     }
     this.#grpc.setServing(true);
+    await this.#openSentinelPort();
     void this.#openExternalPort();
     this.#post({ kind: 'listening', respPort: this.#resp.port, grpcPort: this.#grpc.port });
   }
@@ -328,6 +329,16 @@ class DataThread {
       return router;
     };
     return { port: this.#settings.anyPort, makeRouter };
+  }
+
+  /** Most clusters have no clients of Sentinel, so a node also starts if another program has this port. */
+  async #openSentinelPort(): Promise<void> {
+    try {
+      await this.#resp?.openSentinel(this.#settings.sentinelPort);
+    } catch (error) {
+      const { message } = error as Error;
+      this.#log.warn({}, `clients of Sentinel can't connect: ${message}. Change RDB_SENTINEL_PORT`);
+    }
   }
 
   /** Clients outside of Kubernetes come only if there is an address for them. */

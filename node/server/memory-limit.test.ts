@@ -89,10 +89,11 @@ describe('a node in a container of 512 MiB', function () {
       RDB_GRPC_PORT: grpc,
       RDB_METRICS_PORT: metrics,
       RDB_PEER_PORT: peer,
+      RDB_SENTINEL_PORT: sentinel,
     } = node.environment;
     const ports = {
       ...{ any: Number(any), resp: Number(resp), grpc: Number(grpc) },
-      ...{ metrics: Number(metrics), peer: Number(peer) },
+      ...{ metrics: Number(metrics), peer: Number(peer), sentinel: Number(sentinel) },
     };
     let areDone = false;
     const done = Promise.all(

@@ -16,10 +16,12 @@ export function watchSockets(
   log: Logger,
 ): void {
   const { clock, statistics, thread } = services;
-  const { respPort, anyPort, grpcPort, externalPort, externalNodePort } = services.settings();
+  const { respPort, anyPort, sentinelPort, grpcPort, externalPort, externalNodePort } =
+    services.settings();
+  const ports = [respPort, anyPort, sentinelPort, grpcPort, externalPort, externalNodePort];
   const clientLog = new ClientLog(log, clock.monotonicMs);
   const socketMemory = new SocketMemory({
-    kernel: observeKernelQueues([respPort, anyPort, grpcPort, externalPort, externalNodePort], {
+    kernel: observeKernelQueues(ports, {
       groupFile: findMemoryStatistics(readKernelFile, memory.limitBytes),
     }),
     sockets: clientSockets,

@@ -46,7 +46,7 @@ describe('the NetworkPolicy of a cluster', () => {
     expect(policy()?.spec).to.deep.include({ ...nodes, policyTypes: ['Ingress'] });
     expect(sources(8379)).to.deep.equal([nodes]);
     expect(sources(9121)).to.deep.equal([operator]);
-    for (const port of [6379, 6380, 7379]) expect(sources(port)).to.equal(undefined);
+    for (const port of [6379, 6380, 7379, 26_379]) expect(sources(port)).to.equal(undefined);
   });
 
   it('allows the sources in the spec, the nodes and the operator', async () => {
@@ -55,7 +55,7 @@ describe('the NetworkPolicy of a cluster', () => {
     expect(sources(8379)).to.deep.equal([nodes]);
     expect(sources(9121)).to.deep.equal([operator, team]);
     const jobs = { podSelector: { matchLabels: jobPodSelector('demo') } };
-    for (const port of [6379, 6380, 7379]) {
+    for (const port of [6379, 6380, 7379, 26_379]) {
       expect(sources(port)).to.deep.equal([nodes, jobs, team]);
     }
   });

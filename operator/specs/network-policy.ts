@@ -12,6 +12,7 @@ import {
   objectNames,
   podSelector,
   ports,
+  sentinelPort,
 } from '../object-names.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import { buildOwnedObject } from './owned-object.ts';
@@ -45,15 +46,15 @@ export function buildNetworkPolicy(
   };
   const external = {
     ...outside,
-    ports: [externalPort, externalNodePort, ports.grpc].map((port) => ({ protocol: 'TCP', port })),
+    ports: tcp(externalPort, externalNodePort, ports.grpc),
   };
   const spec = {
     podSelector: nodes.podSelector,
     policyTypes: ['Ingress'],
     ingress: [
-      { from: [nodes], ports: tcp('peer') },
-      { from: [operatorPods, ...(monitoring?.from ?? [])], ports: tcp('metrics') },
-      { ...narrowed, ports: [...tcp('resp', 'grpc'), { protocol: 'TCP', port: anyPort }] },
+      { from: [nodes], ports: tcp(ports.peer) },
+      { from: [operatorPods, ...(monitoring?.from ?? [])], ports: tcp(ports.metrics) },
+      { ...narrowed, ports: tcp(ports.resp, ports.grpc, anyPort, sentinelPort) },
       ...(service.type === 'ClusterIP' ? [] : [external]),
     ],
   } satisfies V1NetworkPolicySpec;
@@ -66,6 +67,6 @@ export function buildNetworkPolicy(
   });
 }
 
-function tcp(...names: readonly (keyof typeof ports)[]) {
-  return names.map((name) => ({ protocol: 'TCP', port: ports[name] }));
+function tcp(...numbers: readonly number[]) {
+  return numbers.map((port) => ({ protocol: 'TCP', port }));
 }

@@ -22,7 +22,7 @@ describe('the Service for clients', () => {
   it('leads to the port any, so that every Redis client can use it', () => {
     expect(targetOf(false)).to.equal(6380);
     // Clients of Redis Sentinel ask at this port first.
-    expect(targetOf(false, 26_379)).to.equal(6380);
+    expect(targetOf(false, 26_379)).to.equal(26_379);
   });
 
   it('leads to the port direct while a node has no other', () => {

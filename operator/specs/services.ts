@@ -40,7 +40,7 @@ export function isExternalService({ metadata }: KubernetesObject): boolean {
 
 /**
  * Builds the Service `<cluster>` for clients in Kubernetes. Its port 6379 is the port `any` of the nodes, so
- * every Redis client can use it. So is 26379, for clients that ask Sentinel first. `hasEarlierNodes`: some
+ * every Redis client can use it. 26379 is for clients that ask Sentinel first. `hasEarlierNodes`: some
  * nodes have only the port `direct`.
  */
 export function buildClientService(
@@ -48,15 +48,15 @@ export function buildClientService(
   { hasEarlierNodes, isClosed }: Closing & { readonly hasEarlierNodes: boolean },
 ): KubernetesObject {
   const { service } = cluster.spec;
-  const target = hasEarlierNodes ? ports.resp : anyPort;
+  const target = (port: number): number => (hasEarlierNodes ? ports.resp : port);
   const spec = {
     type: 'ClusterIP',
     selector: selectNodes(cluster, { isClosed }),
     ...ipFamilies(cluster),
     ports: [
-      { name: 'resp', port: ports.resp, targetPort: target, protocol: 'TCP' },
+      { name: 'resp', port: ports.resp, targetPort: target(anyPort), protocol: 'TCP' },
       ...servicePorts(['grpc']),
-      { name: 'sentinel', port: sentinelPort, targetPort: target, protocol: 'TCP' },
+      { name: 'sentinel', port: sentinelPort, targetPort: target(sentinelPort), protocol: 'TCP' },
     ],
   } satisfies V1ServiceSpec;
   return buildOwnedObject(cluster, {

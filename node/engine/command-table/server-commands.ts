@@ -47,7 +47,7 @@ export const serverRows = commandRows('server', [
     since: '2.8.12',
     complexity: 'O(N) for N shards',
     summary: 'Role of this node for clients',
-    note: '`master` without replicas, or `sentinel` before a login',
+    note: '`master` without replicas, or `sentinel` before a login and at the port `sentinel`',
   },
   {
     usage: 'TIME',

@@ -20,8 +20,9 @@ export function logIn(
     nowMs: clock.monotonicMs(),
   });
   if (typeof result !== 'string') {
-    client.user = result;
     client.endLoginWait?.();
+    if (client.isSentinel) return undefined;
+    client.user = result;
     if (result.database !== undefined) connection.settings.setDatabase(result.database);
     return undefined;
   }

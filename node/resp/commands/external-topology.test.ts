@@ -16,8 +16,8 @@ async function withExternal(
   if (node === undefined || server === undefined) throw new Error('no node');
   node.change({ externalAddresses: addresses });
   const ports = { port: 0, nodePort: 0 };
-  await Promise.all([server.openExternal(ports), server.openExternal(ports)]);
-  await using client = await RawClient.connect(server.externalPorts.port);
+  const [opened] = await Promise.all([server.openExternal(ports), server.openExternal(ports)]);
+  await using client = await RawClient.connect(opened.port);
   await test(client, served);
 }
 
@@ -38,8 +38,8 @@ function introduceNodes({ nodes: [node] }: AnyNodes): void {
   for (const shard of [1, 3]) node.engine.setRedirect(shard, 'inside:6379');
 }
 
-const nodePortOf = ({ nodes }: AnyNodes): number =>
-  nodes[0]?.servers[0]?.externalPorts.nodePort ?? 0;
+const nodePortOf = async ({ nodes }: AnyNodes): Promise<number> =>
+  (await nodes[0]?.servers[0]?.openExternal({ port: 0, nodePort: 0 }))?.nodePort ?? 0;
 
 /** Returns all lines of the replies to a pipeline. */
 async function runPipeline(port: number, pipeline: string): Promise<string[]> {
@@ -69,14 +69,14 @@ describe('the external port of one node', () => {
         };
         const direct = await observePort(served.nodes[0]?.port ?? 0);
         const lines = direct.lines.map((line) => line.replace('inside:6379', '2001:db8::7:3'));
-        expect(await observePort(nodePortOf(served))).to.deep.equal({ ...direct, lines });
+        expect(await observePort(await nodePortOf(served))).to.deep.equal({ ...direct, lines });
       }));
   }
 
   it('does not change values that look like redirects', () =>
     withExternal(perNode, async (_, served) => {
       introduceNodes(served);
-      await using client = await RawClient.connect(nodePortOf(served));
+      await using client = await RawClient.connect(await nodePortOf(served));
       for (const count of [1, 1000, 20_000]) {
         const value = '-MOVED 1 inside:6379\r\n'.repeat(count);
         await runCommand(client, 'SET', 'b', value);
@@ -89,7 +89,7 @@ describe('the external port of one node', () => {
   it('sends open connections to the common address while a node has none', () =>
     withExternal(perNode, async (_, served) => {
       introduceNodes(served);
-      await using client = await RawClient.connect(nodePortOf(served));
+      await using client = await RawClient.connect(await nodePortOf(served));
       await client.expect(['GET', 'a'], '-MOVED 15495 2001:db8::7:3\r\n');
       served.nodes[0]?.change({ externalAddresses: 'a.example.com:1,demo-0=b.example.com:2' });
       await client.expect(['GET', 'a'], '-MOVED 15495 a.example.com:1\r\n');
@@ -136,8 +136,7 @@ describe('the port external', () => {
   it('redirects clients to the leaders at the addresses of single nodes, and forwards at the common one', () =>
     withExternal(perNode, async (client, served) => {
       introduceNodes(served);
-      const { nodePort } = served.nodes[0]?.servers[0]?.externalPorts ?? {};
-      await using direct = await RawClient.connect(nodePort ?? 0);
+      await using direct = await RawClient.connect(await nodePortOf(served));
       const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
       const slotOf = (key: string) => keyToSlot(Buffer.from(key));
       const isHere = (key: string) => Math.floor(slotOf(key) / 4096) % 2 === 0;

@@ -52,7 +52,8 @@ export const hello: ServerCommand = {
     }
     // The reply uses the protocol that this command selects.
     const answer = reply.as(protocol);
-    answer.map(7);
+    const { isSentinel } = connection.client;
+    answer.map(isSentinel ? 6 : 7);
     answer.bulk('server');
     // Some libraries enable features by these two, such as client-side caching of redis-py.
     answer.bulk('redis');
@@ -63,9 +64,11 @@ export const hello: ServerCommand = {
     answer.bulk('id');
     answer.integer(connection.client.id);
     answer.bulk('mode');
-    answer.bulk('cluster');
-    answer.bulk('role');
-    answer.bulk('master');
+    answer.bulk(isSentinel ? 'sentinel' : 'cluster');
+    if (!isSentinel) {
+      answer.bulk('role');
+      answer.bulk('master');
+    }
     answer.bulk('modules');
     answer.array(0);
     return undefined;

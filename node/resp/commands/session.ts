@@ -9,7 +9,7 @@ export const reset: ServerCommand = {
     const { client, subscriber } = connection;
     const finish = (): void => {
       client.reset();
-      client.user = services.users.guest;
+      if (!client.isSentinel) client.user = services.users.guest;
       connection.settings.setReadOnly(false);
       connection.settings.setDatabase(0);
       connection.settings.setProtocol(2);

@@ -17,7 +17,12 @@ import type { Client } from '../client-state.ts';
 import { aliasOfEvent } from './event-channels.ts';
 import { LocalSubscribers } from './local-subscribers.ts';
 import { type InterestChange, NodeInterest } from './node-interest.ts';
-import { ClientSubscriptions, type Subscriber, type SubscriptionKind } from './subscriptions.ts';
+import {
+  ClientSubscriptions,
+  type Subscriber,
+  type SubscriptionKind,
+  subscribeAtSentinel,
+} from './subscriptions.ts';
 import { type MeshPorts, ThreadMesh } from './thread-mesh.ts';
 import type { RoutedPublication } from './thread-messages.ts';
 
@@ -323,6 +328,7 @@ export class PubSub {
     const { client } = subscriber;
     const has = client.subscriptions?.names[kind];
     const added = [...new Set(names)].filter((name) => has?.has(name) !== true);
+    if (client.isSentinel) return subscribeAtSentinel(client, kind, added);
     const bytes = added.reduce((sum, name) => sum + this.#costOf(kind, name), 0);
     if (!this.#hasRoomFor(bytes)) return noMemory;
     const isNew = (name: string): boolean => this.interest.countClients(kind, name) === 0;
@@ -375,7 +381,7 @@ export class PubSub {
   ): InterestChange[] {
     const own = subscriber.client.subscriptions?.names[kind];
     return names.flatMap((name) => {
-      if (own?.delete(name) !== true) return [];
+      if (own?.delete(name) !== true || subscriber.client.isSentinel) return [];
       this.#local.delete(kind, name, subscriber);
       this.#row?.add('subscriptionBytes', -this.#costOf(kind, name));
       return [{ kind, name, by: -1 }];

@@ -1,4 +1,5 @@
 /** What one client has subscribed to, and the interface through which it gets its messages. */
+import { accessLimits } from '../../access/limits.ts';
 import type { Publication } from '../../engine/kept-messages.ts';
 import type { Client } from '../client-state.ts';
 import type { PushFrame } from './push-frames.ts';
@@ -30,6 +31,25 @@ export class ClientSubscriptions {
     const { channel, pattern, shard } = this.names;
     return kind === 'shard' ? shard.size : channel.size + pattern.size;
   }
+}
+
+/**
+ * The port `sentinel` has no messages, so only the client keeps its new names, for the numbers in confirmations.
+ * Returns an error if they don't fit.
+ */
+export function subscribeAtSentinel(
+  client: Client,
+  kind: SubscriptionKind,
+  names: readonly string[],
+): string | undefined {
+  const { sentinelSubscriptionsMax: max, sentinelChannelBytesMax: bytesMax } = accessLimits;
+  client.subscriptions ??= new ClientSubscriptions();
+  const count = client.subscriptions.countFor(kind) + names.length;
+  if (count > max || names.some(({ length }) => length > bytesMax)) {
+    return `ERR a connection to Sentinel may have ${max} subscriptions of ${bytesMax} bytes`;
+  }
+  for (const name of names) client.subscriptions.names[kind].add(name);
+  return undefined;
 }
 
 /** A connection that can get messages. */

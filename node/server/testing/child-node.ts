@@ -62,6 +62,7 @@ export class TestCluster implements AsyncDisposable {
       RDB_BIND_ADDRESS: '127.0.0.1',
       RDB_ADVERTISE_HOST: '127.0.0.1',
       RDB_RESP_PORT: String(await freePort()),
+      RDB_SENTINEL_PORT: String(await freePort()),
       RDB_ANY_PORT: String(await freePort()),
       RDB_GRPC_PORT: String(await freePort()),
       RDB_PEER_PORT: String(await freePort()),
