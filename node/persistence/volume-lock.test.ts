@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -21,5 +21,13 @@ describe('the lock of a volume', () => {
     } finally {
       await rm(folder, { recursive: true });
     }
+  });
+
+  it('names its file if that is damaged', async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'lock-'));
+    await writeFile(join(folder, 'lock'), 'noise'.repeat(200));
+    const refusal = await lockFolder(folder, 0).catch(String);
+    await rm(folder, { recursive: true });
+    expect(refusal).to.contain(`${folder}/lock is damaged`);
   });
 });

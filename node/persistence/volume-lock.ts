@@ -33,9 +33,12 @@ function tryToLock(path: string): DatabaseSync | undefined {
     return database;
   } catch (error) {
     database.close();
-    if ((error as { errcode?: number }).errcode === sqliteBusy) return undefined;
-    throw error;
+    const { errcode } = error as { errcode?: number };
+    if (errcode === sqliteBusy) return undefined;
+    if (errcode !== sqliteNoDatabase) throw error;
+    throw new VolumeError(`${path} is damaged. It holds no data: delete it while no node runs`);
   }
 }
 
 const sqliteBusy = 5;
+const sqliteNoDatabase = 26;

@@ -40,6 +40,17 @@ describe('the owner of a volume', () => {
     expect(String(content)).to.contain('demo-0');
   });
 
+  it('is damaged if a field is missing, and does not seem newer or foreign', async () => {
+    for (const field of ['format', 'node', 'hashSeedCheck']) {
+      const disk = new FakeDisk();
+      await disk.create('data/log/first');
+      const text = JSON.stringify({ format: 1, ...owner }).replace(field, 'noise');
+      await (await disk.create('data/owner.json')).write(Buffer.from(text), 0);
+      const refusal = await checkOwner(disk, 'data', owner).catch(String);
+      expect(refusal, field).to.contain('data/owner.json is damaged');
+    }
+  });
+
   it('must not be a newer build', async () => {
     const refusal = await refusalAfter((text) => text.replace('"format":1', '"format":3'));
     expect(refusal).to.contain('a newer build of r_db has written data, in format 3');

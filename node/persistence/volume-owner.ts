@@ -63,12 +63,15 @@ function requireOwner(
   }
 }
 
+/** Undefined: the file is empty or damaged. */
 function parseOwner(
   bytes: Buffer,
 ): ({ readonly format?: unknown } & Record<string, unknown>) | undefined {
   try {
-    const parsed: unknown = JSON.parse(bytes.toString());
-    return typeof parsed === 'object' && parsed !== null ? { ...parsed } : undefined;
+    const parsed: { readonly format?: unknown } = { ...JSON.parse(bytes.toString()) };
+    const isNewer = Number(parsed.format) > format;
+    const isWhole = parsed.format === format && 'node' in parsed && 'hashSeedCheck' in parsed;
+    return isNewer || isWhole ? parsed : undefined;
   } catch {
     return undefined;
   }
