@@ -307,6 +307,12 @@ export const engineLimits = {
   /** Writes that are sealed at once. Only long commands have more. This takes up to 3 ms. */
   sealedEntriesMax: 4096,
   /**
+   * Attempts of compaction and of compression to lock a shard that is being written, before they skip it.
+   * More: one busy shard delays the work in all others.
+   */
+  compactTriesMax: 32,
+  compressTriesMax: 256,
+  /**
    * Memory of replaced records that wait for a publication. At this limit, the call publishes at
    * once.
    */

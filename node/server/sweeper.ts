@@ -9,6 +9,8 @@ import { ledShards } from '../runtime/led-shards.ts';
 import { processLimits } from './limits.ts';
 import { TimeShare } from './time-share.ts';
 
+const isFullSlice = (expired: number): boolean => expired >= processLimits.sweepRecordsMax;
+
 export class Sweeper {
   readonly #engine: Engine;
   readonly #batches: Pick<Batches, 'hold'>;
@@ -45,11 +47,9 @@ export class Sweeper {
    */
   sweep(): number {
     const home = ledShards(this.#engine).filter((shard) => shard % this.#threads === this.#thread);
-    const { sweepRecordsMax } = processLimits;
-    const expired = this.#engine.sweep(home, sweepRecordsMax, this.#clock.nowMs());
-    this.#batches.hold(undefined);
+    const expired = this.#sweepShards(home);
     // Probably more keys have expired. Continue right after the sockets had their turn.
-    if (expired >= sweepRecordsMax && this.#soon === undefined && this.#timer !== undefined) {
+    if (isFullSlice(expired) && this.#soon === undefined && this.#timer !== undefined) {
       this.#soon = setImmediate(() => {
         this.#soon = undefined;
         this.sweep();
@@ -73,17 +73,16 @@ export class Sweeper {
       });
     }
     // The first slice replaces that of the timer. So shards that commit together don't starve each other.
-    if (waitingWork.isSweepDue(shard) && this.#sweepShard(shard)) {
-      this.#sweepTime.runSlices(() => this.#sweepShard(shard));
+    if (waitingWork.isSweepDue(shard) && isFullSlice(this.#sweepShards([shard]))) {
+      this.#sweepTime.runSlices(() => isFullSlice(this.#sweepShards([shard])));
     }
   }
 
-  /** Returns whether the slice was full. */
-  #sweepShard(shard: number): boolean {
-    const { sweepRecordsMax } = processLimits;
-    const expired = this.#engine.sweep([shard], sweepRecordsMax, this.#clock.nowMs());
+  /** Returns the number of keys that have expired. */
+  #sweepShards(shards: readonly number[]): number {
+    const expired = this.#engine.sweep(shards, processLimits.sweepRecordsMax, this.#clock.nowMs());
     this.#batches.hold(undefined);
-    return expired >= sweepRecordsMax;
+    return expired;
   }
 
   /**

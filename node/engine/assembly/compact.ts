@@ -11,7 +11,7 @@
  *
  * Only one thread compacts at a time. Readers can read what is being moved (twin/relocate.ts).
  */
-import { BREAK_FREE_MOVED, CELL_COUNT, CHECK_HEAP, COMPACT_EAGERLY } from './generated/constants';
+import { BREAK_FREE_MOVED, CELL_COUNT, CHECK_HEAP, COMPACT_EAGERLY, COMPACT_TRIES_MAX } from './generated/constants';
 import { Header, header, Thread, threadAt, UNIT_BITS, UNIT_BYTES } from './arena-layout';
 import { mustReturnReserve } from './compression/borrowed-memory';
 import { needsFreeUnits } from './eviction/memory-need';
@@ -49,8 +49,6 @@ const LAST: u32 = 3;
 
 const COMPACTOR: usize = 64 + offsetof<Header>('compactor');
 
-/** Attempts to lock a shard that is being written, before the walk skips it. */
-const TRIES_MAX: u32 = 32;
 /**
  * Longest pause after attempts that gained nothing, in calls. A thread makes ten calls a second.
  */
@@ -280,7 +278,7 @@ function walkTables(thread: Thread): bool {
   }
   const shard = shardOfCell(cellAt(arena.compactCell));
   const result = relocateTables(thread, shard);
-  if (result == RELOCATE_BUSY && ++arena.compactAt < TRIES_MAX) {
+  if (result == RELOCATE_BUSY && ++arena.compactAt < COMPACT_TRIES_MAX) {
     return shard.state != STATE_GATHERED && shard.state != STATE_FROZEN;
   }
   arena.compactAt = 0;

@@ -12,7 +12,7 @@
  * All shards of a node share a dictionary. Their keys differ only in their hash, so their values are of the same
  * kinds. A common dictionary stays in the processor's caches.
  */
-import { CELL_COUNT, COMPRESS_EAGERLY } from '../generated/constants';
+import { CELL_COUNT, COMPRESS_EAGERLY, COMPRESS_TRIES_MAX } from '../generated/constants';
 import { COMPRESSION, header, KIND_BUFFERS, snapshotOf, Thread, threadAt } from '../arena-layout';
 import { free } from '../memory/allocator';
 import { cellAt, shardOfCell, sideOf } from '../twin/cell';
@@ -74,8 +74,6 @@ const GAIN_PARTS: u32 = 8;
 const GAIN_PARTS_AWAITED: u32 = 64;
 /** Groups that a slice visits. */
 const GROUPS_MAX: u32 = 256;
-/** Attempts to lock a shard that is being written, before the walk skips it. They are some milliseconds apart. */
-const TRIES_MAX: u32 = 256;
 
 /** Does one slice of work. Returns true if there is more to do soon. */
 export function compressValues(thread: Thread): bool {
@@ -265,7 +263,7 @@ function walkCells(thread: Thread, state: Compression): void {
   state.sliceBytes = 0;
   if (packShard(thread, state, shard)) {
     state.tries = 0;
-  } else if (++state.tries >= TRIES_MAX) {
+  } else if (++state.tries >= COMPRESS_TRIES_MAX) {
     state.skipped++;
     skipShard(state, shard);
   }
