@@ -25,6 +25,8 @@ export interface ClusterOptions {
   readonly minInSync: number;
   readonly promiseMs: number;
   readonly logBytesMax: number;
+  /** Memory for frames between nodes. The default is so small that short values fill it. */
+  readonly peerBytes?: number;
   readonly datagrams: boolean;
   /**
    * Largest difference between the rates of two clocks. `extremeRates`: each clock has the lowest

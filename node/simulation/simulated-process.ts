@@ -290,11 +290,11 @@ export class Process {
 
 /** Small bounds, so that the little data of a simulation reaches them. */
 function memoryBoundsOf(options: Cluster['options']): ReplicationMemory {
-  const { shards, logBytesMax, sessionsMax } = options;
+  const { shards, logBytesMax, sessionsMax, peerBytes = 32_768 } = options;
   return {
     logBytes: logBytesMax * shards * 2,
     batchBytes: 4_096,
-    peerBytes: 32_768,
+    peerBytes,
     cutBytes: 2_048,
     sessionBytes: sessionsMax * sessionBytes * shards,
   };

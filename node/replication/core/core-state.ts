@@ -92,6 +92,8 @@ export interface Leadership {
   isStored: boolean;
   /** The last sequence of the batch in flight; undefined if there is none. */
   batchEnd: number | undefined;
+  /** The batch waits for a replica outside the set until this time at most (commit-pace.ts). */
+  commitDueMs: number | undefined;
   /**
    * When the leader sends the commit index to followers that wait for it; undefined if none waits.
    */
@@ -140,6 +142,10 @@ export interface Progress {
   applied: number;
   /** What its last answer during a snapshot reported as applied. Only eviction uses this. */
   appliedInSnapshot: number;
+  /** The entries that it lacked at the last commit, if commits wait for it (commit-pace.ts). */
+  lagAtCommit: number | undefined;
+  /** A commit has waited for it in vain, so none does until this time. */
+  unpacedUntilMs: number;
   /** The highest commit index that was sent to it. */
   commitIndexSent: number;
   /** The next entries start after this position; undefined: start with the first pending entry. */

@@ -149,6 +149,7 @@ function beginLeadership(state: State, lease: CurrentLease): void {
     split: undefined,
     splitNotBeforeMs: Number.NEGATIVE_INFINITY,
     joining: undefined,
+    commitDueMs: undefined,
     handOverRequest: undefined,
     preferred: undefined,
     firstNodeAtStart: lease.assignment[0],

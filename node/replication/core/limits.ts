@@ -117,6 +117,13 @@ export const limits = {
    * followers replace healthy leaders.
    */
   stalledPromises: 2,
+  /**
+   * The part of a promise for which a commit waits for a replica that catches up. It must cover two of
+   * its round trips. Longer: writes pause longer if that replica stalls.
+   */
+  pacePromises: 0.25,
+  /** Promises without such waits after one was in vain. Fewer: a very slow replica delays more writes. */
+  unpacedPromises: 5,
   /** The part of a promise for which a hand-over waits for the batch in flight. */
   handOverPromises: 0.5,
   /**

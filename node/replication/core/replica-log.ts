@@ -79,6 +79,12 @@ export class Log {
     return this.at(sequence).epoch === epoch;
   }
 
+  /** Whether this position is in the older half of a log that is about as long as it can always be. */
+  canForgetSoon({ sequence }: Position): boolean {
+    const middle = (this.#history.base.sequence + this.applied.sequence) / 2;
+    return sequence < middle && this.bytes > this.#memory.shardBytes / 2;
+  }
+
   /**
    * Returns the entries after a position for which `hasEntriesAfter` is true. It returns whole
    * entries, up to the limit of a message.

@@ -9,6 +9,7 @@
  */
 
 import { assert } from './assert.ts';
+import { delayCommit } from './commit-pace.ts';
 import {
   emit,
   type InSyncSets,
@@ -157,11 +158,12 @@ export function commitPending(state: State): void {
   const needsMinimum = own && leadership.split?.isAppended !== true;
   if (needsMinimum && !enoughInSync(state) && !isBroken(state, 'minimum-at-start-only')) return;
   if (mustWaitForEligible(state)) return;
-  const isNeeded =
-    state.needsEntries || leadership.targets.some(({ progress }) => !progress.isMember);
-  const entries = log.apply(sequence, isNeeded);
-  leadership.batchEnd = undefined;
   const isAwaited = leadership.handOver !== undefined || leadership.split !== undefined;
+  const hasOutsider = leadership.targets.some(({ progress }) => !progress.isMember);
+  if (hasOutsider && own && !isAwaited && delayCommit(state, leadership)) return;
+  const entries = log.apply(sequence, state.needsEntries || hasOutsider);
+  leadership.batchEnd = undefined;
+  leadership.commitDueMs = undefined;
   if (!own || isAwaited) state.needsAllRules = true;
   if (leadership.almostAlone && !leadership.alone) state.needsAllRules = true;
   if (own && !isSplit(entries)) emit(state, { kind: 'commit', sequence });
@@ -342,6 +344,7 @@ export function updateTargets(state: State): void {
   const targets: Target[] = [];
   for (const [to, progress] of leadership.progress) {
     progress.isMember = maximal.has(to);
+    if (progress.isMember) progress.lagAtCommit = undefined;
     if (!isConnected(state, to)) continue;
     if (wanted.has(to)) {
       progress.isReleased = false;
@@ -372,6 +375,8 @@ function chooseTargets(state: State, leadership: Leadership): Set<Incarnation> {
       held: earlier?.held,
       applied: 0,
       appliedInSnapshot: 0,
+      lagAtCommit: undefined,
+      unpacedUntilMs: nowMs,
       commitIndexSent: 0,
       sendAfter: undefined,
       sentTo: -1,

@@ -60,6 +60,8 @@ export function wakeAtMs(state: State): number | undefined {
   if (leadership === undefined) return orNever(wakeMs);
   const commitMs = leadership.commitMessageDueMs ?? Number.POSITIVE_INFINITY;
   if (commitMs > state.nowMs && commitMs < wakeMs) wakeMs = commitMs;
+  const pacedMs = leadership.commitDueMs ?? Number.POSITIVE_INFINITY;
+  if (pacedMs > state.nowMs && pacedMs < wakeMs) wakeMs = pacedMs;
   for (const { progress } of leadership.targets) {
     const { resendAtMs, snapshot } = progress;
     const cutMs = snapshot?.resendAtMs ?? Number.POSITIVE_INFINITY;

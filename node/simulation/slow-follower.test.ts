@@ -1,0 +1,94 @@
+/** A restarted follower is farther away than the other one, and clients never stop writing. */
+
+import { seededRandom } from '@r-db/proto/seeded-random.ts';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { Cluster } from './simulated-cluster.ts';
+import { VirtualClock } from './virtual-clock.ts';
+
+interface Load {
+  /** The time of a message from or to the follower. Others need 1 ms. */
+  readonly delayMs: number;
+  readonly valueBytes: number;
+  readonly logBytesMax: number;
+}
+
+/** Writes one value in each millisecond, and restarts a follower. */
+async function restartFollower({ delayMs, valueBytes, logBytesMax }: Load) {
+  const clock = new VirtualClock();
+  const cluster = new Cluster(
+    { clock, random: seededRandom(1), broken: undefined, note: () => {} },
+    {
+      ...{ nodes: 3, shards: 1, replicationFactor: 3, minInSync: 2, promiseMs: 1_000 },
+      ...{ logBytesMax, datagrams: false, ratesApart: 0, extremeRates: false },
+      ...{ sessionsMax: 1, totalLoss: 'Hold', peerBytes: 2 ** 23 },
+    },
+  );
+  const processes = cluster.names.map((node) => cluster.start(node));
+  await clock.runUntil(20_000);
+  const leader = cluster.leaderOf(0);
+  const follower = processes.findLast((one) => one !== leader);
+  if (leader === undefined || follower === undefined) throw new Error('the shard has no leader');
+  cluster.network.delayMs = (from, to) => ([from, to].includes(follower.node) ? delayMs : 1);
+  const waitsMs: number[] = [];
+  const writeNext = (): void => {
+    const sentMs = clock.nowMs;
+    leader.server.write(0, {
+      command: { kind: 'set', key: `r${sentMs % 32}`, value: `${sentMs}`.padEnd(valueBytes) },
+      ...{ request: undefined, begins: () => {} },
+      done: () => void waitsMs.push(clock.nowMs - sentMs),
+    });
+    clock.after(1, writeNext);
+  };
+  cluster.kill(follower);
+  await clock.runUntil(22_000);
+  writeNext();
+  await clock.runUntil(22_200);
+  const { self } = cluster.start(follower.node);
+  const isMember = (): boolean => cluster.store.lease(0)?.inSync.includes(self) === true;
+  /** Returns whether the follower joins within this time. */
+  const joinsWithin = async (ms: number): Promise<boolean> => {
+    for (const endMs = clock.nowMs + ms; !isMember() && clock.nowMs < endMs; ) {
+      await clock.runUntil(clock.nowMs + 10);
+    }
+    if (cluster.failure !== undefined) throw cluster.failure;
+    return isMember();
+  };
+  return { joinsWithin, waitsMs };
+}
+
+describe('a slow follower of a steadily written shard', function () {
+  this.timeout(120_000);
+
+  for (const delayMs of [2, 5, 40]) {
+    it(`joins with a round trip of ${2 * delayMs} ms`, async () => {
+      const { joinsWithin, waitsMs } = await restartFollower({
+        delayMs,
+        valueBytes: 1,
+        logBytesMax: 2 ** 22,
+      });
+      expect(await joinsWithin(3_000)).to.equal(true);
+      expect(Math.max(...waitsMs)).to.be.below(10 * delayMs);
+    });
+  }
+
+  it('joins although clients would fill the log during its snapshot', async () => {
+    const { joinsWithin } = await restartFollower({
+      delayMs: 20,
+      valueBytes: 16_000,
+      logBytesMax: 2 ** 21,
+    });
+    expect(await joinsWithin(3_000)).to.equal(true);
+  });
+
+  it('delays few writes if it is far too slow', async () => {
+    const { joinsWithin, waitsMs } = await restartFollower({
+      delayMs: 200,
+      valueBytes: 1,
+      logBytesMax: 2 ** 22,
+    });
+    expect(await joinsWithin(12_000)).to.equal(false);
+    expect(Math.max(...waitsMs)).to.be.below(600);
+    expect(waitsMs.filter((ms) => ms > 10).length).to.be.below(waitsMs.length / 10);
+  });
+});
