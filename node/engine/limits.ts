@@ -313,6 +313,11 @@ export const engineLimits = {
   compactTriesMax: 32,
   compressTriesMax: 256,
   /**
+   * How long the time of readers can stop for a key whose renewal is not committed yet (twin/renewals.ts).
+   * Shorter: it ends before a silent follower is removed. Longer: other keys expire that much later in an outage.
+   */
+  renewalMsMax: 2_000,
+  /**
    * Memory of replaced records that wait for a publication. At this limit, the call publishes at
    * once.
    */

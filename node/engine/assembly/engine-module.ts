@@ -420,7 +420,7 @@ export function sweepRing(id: u32, recordsMax: u32, nowMs: f64): u32 {
 }
 export function sweep(id: u32, shard: u32, recordsMax: u32, nowMs: f64): u32 {
   const thread = threadAt(id);
-  thread.nowMs = <i64>nowMs;
+  setTime(thread, nowMs, thread.monotonicMs);
   thread.command = CHANGE_SWEEP;
   return sweepShard(thread, shard, recordsMax);
 }

@@ -25,6 +25,7 @@ import {
 } from './control';
 import { Thread } from './arena-layout';
 import { holdsMutex } from './twin/lock';
+import { resumeTime, stopReadTime } from './twin/renewals';
 import { ROLE_ELSEWHERE, Shard } from './twin/shard';
 import { BUSY, FROZEN, LOCKED, openWaiting, tryOpen } from './twin/twin';
 
@@ -96,6 +97,7 @@ function admitReadOfOwnWrites(thread: Thread, shard: Shard): i32 {
 export function admitScan(thread: Thread, shard: Shard): i32 {
   const leadership = leadershipOf(shard);
   thread.leadership = leadership;
+  stopReadTime(thread, shard);
   return leadership & 1 ? whyNotLeading(shard) : MAY_RUN;
 }
 
@@ -147,6 +149,7 @@ function whyNotLeading(shard: Shard): i32 {
 }
 
 function openShard(thread: Thread, shard: Shard): i32 {
+  resumeTime(thread);
   return reasonOf(tryOpen(thread, shard));
 }
 

@@ -18,6 +18,8 @@ export class Thread {
   accessMark: u32;
   accessRandom: u32;
   nowMs: i64;
+  /** The time of the call while a read has an earlier `nowMs`; otherwise 0 (twin/renewals.ts). */
+  callNowMs: i64;
   monotonicMs: f64;
 
   // State of the current call.

@@ -103,6 +103,7 @@ import {
 import { hiddenSide, publishHeld, shouldPublish } from './twin/twin';
 import { isCollection } from './twin/record-type';
 import { toAddress, toReference } from './memory/references';
+import { resumeTime, stopReadTime } from './twin/renewals';
 import { recordIn } from './twin/hash-table';
 
 /**
@@ -244,7 +245,12 @@ function runOperation(
   if (reason != MAY_RUN) return refuseOperation(result, reason);
   countOperation(thread, shard);
   const hash = hashKey(key, length);
-  if (reads) return readOperation(thread, shard, cell, operation, result, key, hash);
+  if (reads) {
+    stopReadTime(thread, shard);
+    const status = readOperation(thread, shard, cell, operation, result, key, hash);
+    resumeTime(thread);
+    return status;
+  }
   thread.command = commandOfOperation(kind, (flags & KEEP_EXPIRY) != 0);
   if (kind == OP_SET) return setOperation(thread, shard, cell, operation, result, key, hash);
   if (kind == OP_DELETE) return deleteOperation(thread, shard, cell, operation, result, key, hash);

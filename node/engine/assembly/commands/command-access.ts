@@ -82,6 +82,7 @@ import { BREAK_ANNOUNCE_LATE, BREAK_READ_GATHERED, PAUSE_READERS } from '../gene
 import { connectionOf } from '../resp/parse';
 import { argumentAt, argumentLength } from './names';
 import { typeOf } from '../twin/record-type';
+import { stopReadTime } from '../twin/renewals';
 import { recordIn } from '../twin/hash-table';
 
 export const PROCEED: i32 = 0;
@@ -175,6 +176,7 @@ export function startRead(thread: Thread, shard: Shard): i32 {
 export function startWithoutPromise(thread: Thread, shard: Shard): i32 {
   const reason = admitRead(thread, shard, connectionOf(thread).readOnly != 0);
   if (reason != MAY_RUN) return refuseCommand(thread, shard, reason);
+  stopReadTime(thread, shard);
   countOperation(thread, shard);
   return PROCEED;
 }

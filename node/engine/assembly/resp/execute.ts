@@ -74,6 +74,7 @@ import { shardOfSlot } from '../twin/cell';
 import { dropBlob } from '../twin/record';
 import { enterSection, leaveSection } from '../twin/sections';
 import { idOfShard, Shard, STATE_SWAPPED } from '../twin/shard';
+import { resumeTime } from '../twin/renewals';
 import { hasRoomToReport } from '../twin/gather';
 import { publishHeld, shouldPublish } from '../twin/twin';
 import { countError } from '../engine-counters';
@@ -87,6 +88,7 @@ import { executeRun, mayRun, REPLY_ROOM } from './command-runs';
 /** Sets the time of the call, for expiry and access bits. */
 export function setTime(thread: Thread, nowMs: f64, monotonicMs: f64): void {
   thread.nowMs = <i64>nowMs;
+  thread.callNowMs = 0;
   thread.monotonicMs = monotonicMs;
   setAccessClock(thread);
 }
@@ -229,6 +231,7 @@ function executeCommands(thread: Thread): i32 {
     thread.errors = 0;
     forgetRefusals(thread);
     const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? dispatchManyArguments(thread) : dispatchCommand(thread);
+    resumeTime(thread);
     if (stop != PROCEED && stop != REPLIED) {
       if (stop == STOP_PARK && thread.reason == PARK_MEMORY) {
         thread.parkedUnits = undoneUnits(thread);

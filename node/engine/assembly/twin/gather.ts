@@ -26,8 +26,9 @@ import {
   STATE_IDLE,
   STATE_SWAPPED,
 } from './shard';
+import { forgetRenewals, noteRenewal } from './renewals';
 import { finishReplay } from './replay';
-import { entryAt, keepDrainSnapshot, rollbackEntries, swapSides } from './twin';
+import { entryAt, keepDrainSnapshot, recordAfter, recordBefore, rollbackEntries, swapSides } from './twin';
 
 export const SEALED: i32 = 1;
 export const NOTHING_GATHERED: i32 = 0;
@@ -43,7 +44,9 @@ export function gatherWrites(thread: Thread, shard: Shard, reported: u32): void 
   if (added) {
     let bytes = shard.contentBytes;
     for (let index = shard.openEntries; index < shard.logEntries; index++) {
-      bytes += effectBytesMax(entryAt(shard, index));
+      const entry = entryAt(shard, index);
+      bytes += effectBytesMax(entry);
+      noteRenewal(thread, shard, recordBefore(entry), recordAfter(entry));
     }
     shard.contentBytes = bytes;
   }
@@ -82,6 +85,7 @@ function endBatch(shard: Shard): void {
   shard.batch++;
   shard.waiting = 0;
   shard.contentBytes = 0;
+  forgetRenewals(shard);
 }
 
 /** Whether the hidden side contains writes that are neither published nor undone. The caller holds the mutex. */

@@ -66,7 +66,8 @@ export class Shard {
   followerMissing: u32;
   /** 1: the last sweep was refused, or has left expired records. Any thread sets this hint without the mutex. */
   isSweepBehind: u32;
-  reserved2: u64;
+  /** The first expiry that the unresolved batch postpones; 0 if none (renewals.ts). */
+  renewedExpiryMs: i64;
   // The lock and the visible side. They have their own cache line.
   /** 0: free, 1: held, 2: held, and a thread sleeps. */
   mutex: u32;

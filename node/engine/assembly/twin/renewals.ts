@@ -1,0 +1,58 @@
+/**
+ * A write can renew a key just before its expiry, and commit after it. Readers would miss the key meanwhile, and
+ * find it again later. So their time stops before the first such expiry of a batch, until that batch ends.
+ */
+import { RENEWAL_MS_MAX } from '../generated/constants';
+import { Thread } from '../arena-layout';
+import { holdsMutex } from './lock';
+import { expires, expiryOf } from './record';
+import { isInternalRecord } from './record-type';
+import { addressOfShard, Shard } from './shard';
+
+// @ts-ignore: decorator
+@inline
+function renewedExpiryAt(shard: Shard): usize {
+  return addressOfShard(shard) + offsetof<Shard>('renewedExpiryMs');
+}
+
+/** Called with the mutex for each change that joins a batch. A record is 0 if there is none. */
+// @ts-ignore: decorator
+@inline
+export function noteRenewal(thread: Thread, shard: Shard, before: usize, after: usize): void {
+  if (before != 0 && after != 0 && expires(before) && !thread.isSweeping) noteReplacedExpiry(thread, shard, before, after);
+}
+
+function noteReplacedExpiry(thread: Thread, shard: Shard, before: usize, after: usize): void {
+  let expiryMs = expiryOf(before);
+  // A page only shows the expiry of its first field, and the write can have renewed any other one.
+  if (isInternalRecord(before)) expiryMs = max(expiryMs, thread.nowMs + 1);
+  else if (expires(after) && expiryOf(after) <= expiryMs) return;
+  if (expiryMs <= thread.nowMs || expiryMs > thread.nowMs + RENEWAL_MS_MAX) return;
+  const firstMs = shard.renewedExpiryMs;
+  if (firstMs == 0 || expiryMs < firstMs) atomic.store<i64>(renewedExpiryAt(shard), expiryMs);
+}
+
+/** Called when a batch ends. A commit must have swapped the sides before. */
+export function forgetRenewals(shard: Shard): void {
+  if (shard.renewedExpiryMs != 0) atomic.store<i64>(renewedExpiryAt(shard), 0);
+}
+
+/** Sets the time of a read, before it chooses its side. All commands of a transaction keep one time. */
+// @ts-ignore: decorator
+@inline
+export function stopReadTime(thread: Thread, shard: Shard): void {
+  const expiryMs = atomic.load<i64>(renewedExpiryAt(shard));
+  if (expiryMs == 0 || thread.nowMs < expiryMs || thread.nowMs >= expiryMs + RENEWAL_MS_MAX) return;
+  if (thread.transaction != 0 || holdsMutex(thread, shard)) return;
+  if (thread.callNowMs == 0) thread.callNowMs = thread.nowMs;
+  thread.nowMs = expiryMs - 1;
+}
+
+/** Returns to the time of the call, after a read and before a write. */
+// @ts-ignore: decorator
+@inline
+export function resumeTime(thread: Thread): void {
+  if (thread.callNowMs == 0) return;
+  thread.nowMs = thread.callNowMs;
+  thread.callNowMs = 0;
+}
