@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { messages } from '../../engine/reply-texts.ts';
@@ -236,6 +237,19 @@ describe('commands for two databases on the port any', () => {
     await other.expect(['DEL', ...found], ':1\r\n');
     expect(await client.line()).to.match(/^:1/);
     await other.expect(['LLEN', 'a'], `:${elements}\r\n`);
+  });
+
+  it('COPY of a short value succeeds although it changes all the time', async () => {
+    await using served = await serveAny(2, { shards: 1 });
+    await using writer = await RawClient.connect(served.nodes[0]?.port ?? 0);
+    await using client = await RawClient.connect(served.ports[1] ?? 0);
+    await runCommand(writer, 'INCR', 'a');
+    let isOver = false;
+    const copied = runCommand(client, 'COPY', 'a', 'b').finally(() => {
+      isOver = true;
+    });
+    for (; !isOver; await nextTurn()) writer.command('INCR', 'a');
+    expect(await copied).to.equal(1);
   });
 
   it('COPY of a long list gives up if it changes all the time, and leaves nothing behind', async () => {

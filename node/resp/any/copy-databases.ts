@@ -15,7 +15,6 @@ import {
   isError,
   isNull,
   type Place,
-  readVersion,
   type StepsCall,
 } from './ask-leader.ts';
 import { copyElements } from './copy-elements.ts';
@@ -39,23 +38,21 @@ export const takesSteps = ({ name }: CommandRow): boolean => name === 'MOVE' || 
 async function copy(call: StepsCall, order: CopyOrder): Promise<CopiedVersions | Buffer> {
   const { from } = order;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const version = await readVersion(call, from);
-    if (typeof version !== 'string') return isNull(version) ? zero : version;
     const read = await askLeader(
-      ...([call, from, ['WATCHVERSION', from.key, version], ['MULTI']] as const),
+      ...([call, from, ['MULTI'], ['OBJECT', 'VERSION', from.key]] as const),
       ...([['DUMP', from.key], ['PEXPIRETIME', from.key], ['EXEC']] as const),
     );
     if (isTooLong(read)) return await copyElements(call, order);
     if (isError(read)) return read;
-    // The key has changed since its version was read.
-    if (isNull(read)) continue;
-    const start = read.indexOf(0x0a) + 1;
+    const first = read.indexOf(0x0a) + 1;
+    const start = replyEnd(read, first);
     const end = replyEnd(read, start);
     const payload = read.subarray(start, end);
     if (isTooLong(payload)) return await copyElements(call, order);
     if (isError(payload)) return payload;
     if (isNull(payload)) return zero;
     const value = payload.subarray(payload.indexOf(0x0a) + 1, payload.length - 2);
+    const version = digitsOf(read.subarray(first, start));
     const expiryMs = digitsOf(read.subarray(end));
     const outcome = await storeDump(call, order, { version, payload: value, expiryMs });
     if (outcome !== 'changed') return outcome;
