@@ -11,15 +11,17 @@ interface Load {
   readonly delayMs: number;
   readonly valueBytes: number;
   readonly logBytesMax: number;
+  /** The default is 3. */
+  readonly nodes?: number;
 }
 
 /** Writes one value in each millisecond, and restarts a follower. */
-async function restartFollower({ delayMs, valueBytes, logBytesMax }: Load) {
+async function restartFollower({ delayMs, valueBytes, logBytesMax, nodes = 3 }: Load) {
   const clock = new VirtualClock();
   const cluster = new Cluster(
     { clock, random: seededRandom(1), broken: undefined, note: () => {} },
     {
-      ...{ nodes: 3, shards: 1, replicationFactor: 3, minInSync: 2, promiseMs: 1_000 },
+      ...{ nodes, shards: 1, replicationFactor: nodes, minInSync: nodes - 1, promiseMs: 1_000 },
       ...{ logBytesMax, datagrams: false, ratesApart: 0, extremeRates: false },
       ...{ sessionsMax: 1, totalLoss: 'Hold', peerBytes: 2 ** 23 },
     },
@@ -71,6 +73,11 @@ describe('a slow follower of a steadily written shard', function () {
       expect(Math.max(...waitsMs)).to.be.below(10 * delayMs);
     });
   }
+
+  it('joins a leader that commits without any other member', async () => {
+    const load = { nodes: 2, delayMs: 2, valueBytes: 1, logBytesMax: 2 ** 22 };
+    expect(await (await restartFollower(load)).joinsWithin(3_000)).to.equal(true);
+  });
 
   it('joins although clients would fill the log during its snapshot', async () => {
     const { joinsWithin } = await restartFollower({
