@@ -62,6 +62,8 @@ export class WaitingClients {
   #hasBacklog = false;
   /** Requests that wait for the end of an attempt, at most one for each entry of `#retryMs`. */
   readonly #unblocks = new Map<WaitingClient, UnblockRequest>();
+  /** The last result of `findOldest`, because all clients of a queue ask at the same time. */
+  #lastFound: WaitingClient | undefined;
   #timer: NodeJS.Timeout | undefined;
   readonly #wake: ArrivalWake;
 
@@ -83,6 +85,7 @@ export class WaitingClients {
 
   remove(who: WaitingClient): void {
     if (!this.#retryMs.delete(who)) return;
+    if (this.#lastFound === who) this.#lastFound = undefined;
     this.#keys.delete(who);
     this.#due.delete(who);
     this.#unblocks.get(who)?.resolve(false);
@@ -120,7 +123,17 @@ export class WaitingClients {
 
   /** Returns the client that has waited longest for a queue. */
   findOldest(queue: string): WaitingClient | undefined {
-    return this.#retryMs.keys().find((who) => who.queue === queue);
+    if (this.#lastFound?.queue !== queue) {
+      this.#lastFound = this.#retryMs.keys().find((who) => who.queue === queue);
+    }
+    return this.#lastFound;
+  }
+
+  /** As `retry`, but the oldest client of the same queue runs first. Leaders report arrivals in the order of the last attempts. */
+  retryAfterOldest(who: WaitingClient): void {
+    const oldest = who.queue === undefined ? undefined : this.findOldest(who.queue);
+    if (oldest !== undefined && oldest !== who) this.retry(oldest);
+    this.retry(who);
   }
 
   /** Runs the command of a client again, unless it runs already or has ended. */

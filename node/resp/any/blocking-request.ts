@@ -163,7 +163,8 @@ export class BlockingRequest implements ClientRequest, WaitingClient {
     const { router, runner } = this.#options;
     router.arrivalListeners.delete(this.#listenedNumber);
     this.#listenedNumber = number;
-    if (number !== 0) router.arrivalListeners.set(number, () => runner.context.waiting.retry(this));
+    if (number === 0) return;
+    router.arrivalListeners.set(number, () => runner.context.waiting.retryAfterOldest(this));
   }
 
   onReplies(replies: Uint8Array, attempts?: Attempts): void {
