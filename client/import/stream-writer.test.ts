@@ -152,12 +152,13 @@ describe('commands of a live source', () => {
 
   it('lead to a new copy in the database to which they take a key', async () => {
     const copyOf = (key: string) => [`DEL ${key}`, `SET ${key} copied PXAT TIME`];
-    expect(await apply(0, [[100, 'MOVE one 3']])).to.deep.equal([
+    const next = [600, 'INCR next'] as const;
+    expect(await apply(0, [[100, 'MOVE one 3'], next])).to.deep.equal([
       ...copyOf('one'),
-      ...['SELECT 3', ...copyOf('one'), 'SELECT 0'],
+      ...['SELECT 3', ...copyOf('one'), 'SELECT 0', 'INCR next'],
     ]);
-    expect(await apply(0, [[100, 'COPY one db replace db 3']])).to.deep.equal([
-      ...['SELECT 3', ...copyOf('db'), 'SELECT 0'],
+    expect(await apply(0, [[100, 'COPY one db replace db 3'], next])).to.deep.equal([
+      ...['SELECT 3', ...copyOf('db'), 'SELECT 0', 'INCR next'],
     ]);
   });
 

@@ -1,5 +1,5 @@
 /**
- * Applies the commands of a live source to a cluster, in their order.
+ * Applies the commands of a live source to a cluster, in their order within each database.
  *
  * A command only has the right effect if it finds its keys as it found them at the source. In any doubt,
  * all its keys are *stale*, and the source sends them again. These are the reasons for doubt:
@@ -20,6 +20,7 @@ import type { Words } from '../redis/command-buffer.ts';
 import type { OnReply, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
+import { groupByDatabase, groupCommands, type PlannedCommand } from './group-commands.ts';
 import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf, parseName } from './key-names.ts';
@@ -31,7 +32,7 @@ import {
   scannedKeys,
 } from './limits.ts';
 import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
-import { canSetExpiry, overwritesKeys, planExecution, usesFields } from './replicated-keys.ts';
+import { canSetExpiry, overwritesKeys, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
 import { keysOf, readKeyAndOffset } from './source-keys.ts';
 
@@ -61,13 +62,13 @@ export class StreamWriter {
   readonly #postponed = new Set<string>();
   #retryAtMs = 0;
   #retries = true;
-  /** The database of the source's commands, and that of the connection to the cluster. */
+  /** The database of the source's next command, and that of the connection to the cluster. */
   #database = 0;
   #selected = 0;
   #failure: RdbError | undefined;
   /** The cluster has all commands of the source up to this position. */
   applied = 0;
-  /** Number of commands that the cluster has executed. */
+  /** Number of commands that the cluster has executed. It omits SELECT, which depends on the batches. */
   commands = 0;
 
   constructor(options: StreamWriterOptions) {
@@ -80,9 +81,12 @@ export class StreamWriter {
    */
   async apply(commands: readonly ReplicatedCommand[]): Promise<void> {
     const { cluster } = this.#options;
-    for (const command of commands) {
+    const { planned, lastDatabase } = groupCommands(commands, this.#database);
+    this.#database = lastDatabase;
+    const askedKeys = await this.#askForAllKeys(planned);
+    for (const command of planned) {
       if (cluster.isFull) await cluster.room();
-      await this.#applyCommand(command);
+      this.#applyCommand(command, askedKeys.get(command));
     }
     // Only the replies show all stale keys.
     await this.#waitForReplies();
@@ -110,17 +114,9 @@ export class StreamWriter {
     await this.#copyKeys([...this.#postponed]);
   }
 
-  async #applyCommand(command: ReplicatedCommand): Promise<void> {
-    const { words, offset } = command;
-    const execution = planExecution(words, this.#database);
+  #applyCommand(command: PlannedCommand, askedKeys: readonly Buffer[] = []): void {
+    const { words, offset, database, execution } = command;
     switch (execution.kind) {
-      case 'ignore':
-        return;
-      case 'select':
-        this.#database = execution.database;
-        if (this.#database >= databases) return;
-        this.#selected = this.#database;
-        return this.#send(words);
       case 'flush':
         if (this.#options.replaces) {
           throw new RdbError(
@@ -132,33 +128,38 @@ export class StreamWriter {
           if (this.#hasInCopy(name, offset)) this.#stale.add(name);
         }
         for (const name of this.#options.report.missing.keys()) this.#stale.add(name);
-        if (this.#database >= databases && /^FLUSHDB$/i.test(String(words[0]))) return;
-        return this.#send(words);
+        if (database < databases) this.#selectDatabase(database);
+        else if (/^FLUSHDB$/i.test(String(words[0]))) return;
+        this.#send(words);
+        return;
       case 'execute':
-        return this.#repeatCommand({ offset, words: execution.words ?? words }, execution.keys);
+        this.#repeatCommand({ ...command, words: execution.words ?? words }, execution.keys);
+        return;
       case 'transfer':
-        return this.#markStale(
+        this.#markStale(
           execution.changed.map(({ database, key }) => nameOf(database, key)),
           offset,
         );
+        return;
       case 'copy':
-        return this.#markStale(this.#namesOf(await this.#askForKeys(words)), offset);
+        this.#markStale(namesOf(database, askedKeys), offset);
+        return;
       default:
         unreachable(execution);
     }
   }
 
-  #repeatCommand(command: ReplicatedCommand, keys: readonly Buffer[]): void {
-    const { words, offset } = command;
+  #repeatCommand(command: PlannedCommand, keys: readonly Buffer[]): void {
+    const { words, offset, database } = command;
     const { expiring, replaces, report } = this.#options;
-    const names = this.#namesOf(keys);
+    const names = namesOf(database, keys);
     const overwrites = overwritesKeys(words);
     const isUnknown = (name: string): boolean =>
       this.#stale.has(name) ||
       report.canBeMissing(name) ||
       (replaces && !overwrites && !this.#copied.has(name));
     if (
-      this.#database >= databases ||
+      database >= databases ||
       offset <= this.#forgottenUntil ||
       names.some((name) => isUnknown(name) || this.#hasInCopy(name, offset)) ||
       (usesFields(words) && keys.some((key) => expiring.withFields.canHave(key)))
@@ -169,6 +170,7 @@ export class StreamWriter {
     const checked = overwrites ? [] : keys.filter((key) => expiring.all.canHave(key));
     // One key can pass its expiry to the other one.
     if (checked.length > 0 || canSetExpiry(words)) for (const key of keys) expiring.all.add(key);
+    this.#selectDatabase(database);
     this.#sendChecked(command, names, checked);
   }
 
@@ -212,8 +214,10 @@ export class StreamWriter {
     return offset <= (this.#copied.get(name) ?? -1);
   }
 
-  #namesOf(keys: readonly Buffer[]): readonly string[] {
-    return keys.map((key) => nameOf(this.#database, key));
+  #selectDatabase(database: number): void {
+    if (database === this.#selected) return;
+    this.#selected = database;
+    this.#send(['SELECT', database]);
   }
 
   #send(words: Words, onReply: OnReply = (reply) => this.#judgeReply(words, reply)): void {
@@ -223,7 +227,7 @@ export class StreamWriter {
   }
 
   #judgeReply([name = '', key = '']: Words, reply: Reply | RdbError): void {
-    this.commands++;
+    if (name !== 'SELECT') this.commands++;
     if (reply instanceof RdbError) this.#failure ??= reply;
     else if (reply instanceof ReplyError) {
       this.#failure ??= new RdbError(
@@ -236,6 +240,16 @@ export class StreamWriter {
   async #waitForReplies(): Promise<void> {
     await this.#options.cluster.settled();
     if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Finds the keys of the commands that lead to copies, in one round trip to the source. */
+  async #askForAllKeys(
+    commands: readonly PlannedCommand[],
+  ): Promise<ReadonlyMap<PlannedCommand, readonly Buffer[]>> {
+    const answers = commands
+      .filter(({ execution }) => execution.kind === 'copy')
+      .map(async (command) => [command, await this.#askForKeys(command.words)] as const);
+    return new Map(await Promise.all(answers));
   }
 
   async #askForKeys(words: readonly Buffer[]): Promise<readonly Buffer[]> {
@@ -268,8 +282,10 @@ export class StreamWriter {
       if (this.#options.report.canBeTooLong(name)) await this.#copyKey(name);
       else names.push(name);
     }
-    for (let index = 0; index < names.length; index += scannedKeys) {
-      await Promise.all(names.slice(index, index + scannedKeys).map((name) => this.#copyKey(name)));
+    for (const group of groupByDatabase(names, (name) => parseName(name).database)) {
+      while (group.length > 0) {
+        await Promise.all(group.splice(0, scannedKeys).map((name) => this.#copyKey(name)));
+      }
     }
   }
 
@@ -299,7 +315,7 @@ export class StreamWriter {
   async #replaceKey(name: string, commands: readonly Words[]): Promise<string | undefined> {
     const { database, key } = parseName(name);
     let first: string | undefined;
-    if (database !== this.#selected) this.#send(['SELECT', database]);
+    this.#selectDatabase(database);
     for (const words of [['DEL', key], ...commands]) {
       this.#send(words, (reply) => {
         const reason = refusalIn(reply);
@@ -307,7 +323,6 @@ export class StreamWriter {
         first ??= reason;
       });
     }
-    if (database !== this.#selected) this.#send(['SELECT', this.#selected]);
     await this.#waitForReplies();
     return first;
   }
@@ -322,3 +337,6 @@ export class StreamWriter {
     }
   }
 }
+
+const namesOf = (database: number, keys: readonly Buffer[]): readonly string[] =>
+  keys.map((key) => nameOf(database, key));
