@@ -42,6 +42,15 @@ describe('a key that is being renewed', () => {
     });
   }
 
+  it('has the shortest lifetime, while TIME continues', () => {
+    const reader = beginWrite('PERSIST k');
+    const ask = (command: string) => run(reader, command.split(' '), nowMs + 2_000);
+    const replies = ['TTL k', 'PTTL k', 'HPTTL h FIELDS 1 f'].map(ask);
+    expect(replies).to.deep.equal([':0\r\n', ':1\r\n', '*1\r\n:1\r\n']);
+    for (const command of ['MULTI', 'PTTL k', 'TIME']) ask(command);
+    expect(ask('EXEC')).to.equal('*2\r\n:1\r\n*2\r\n$4\r\n1002\r\n$1\r\n0\r\n');
+  });
+
   it('is found by typed operations', () => {
     const { engine } = beginWrite('PERSIST k');
     const [result] = engine.batch([{ kind: 'get', key: Buffer.from('k') }], laterMs, 0);

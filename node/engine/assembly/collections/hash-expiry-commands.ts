@@ -15,6 +15,7 @@ import {
 } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { ABSOLUTE, SECONDS } from '../commands/expiry-options';
+import { timeOfCall } from '../twin/renewals';
 import { NOT_HERE } from './collection-access';
 import {
   expireFields,
@@ -37,9 +38,9 @@ export function runHashExpiryCommand(thread: Thread): i32 {
     case CMD_HPEXPIREAT:
       return expireFields(thread, ABSOLUTE);
     case CMD_HTTL:
-      return fieldTimes(thread, 1000, thread.nowMs);
+      return fieldTimes(thread, 1000, timeOfCall(thread));
     case CMD_HPTTL:
-      return fieldTimes(thread, 1, thread.nowMs);
+      return fieldTimes(thread, 1, timeOfCall(thread));
     case CMD_HEXPIRETIME:
       return fieldTimes(thread, 1000, 0);
     case CMD_HPEXPIRETIME:

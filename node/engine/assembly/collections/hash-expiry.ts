@@ -113,7 +113,7 @@ export function fieldTimes(thread: Thread, unit: i64, since: i64): i32 {
     let time: i64 = NO_FIELD;
     if (element != 0 && !isGone(thread, itemEnd(element))) time = expiryOfValue(itemEnd(element));
     // As in Redis, seconds are rounded up.
-    replyInteger(thread, time < 0 ? time : (time - since + unit - 1) / unit);
+    replyInteger(thread, time < 0 ? time : (max<i64>(time - since, 1) + unit - 1) / unit);
   }
   return endCollectionRead(thread, start);
 }

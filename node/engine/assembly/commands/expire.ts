@@ -118,7 +118,8 @@ export function timeToLive(thread: Thread, seconds: bool, since: i64): i32 {
   const record = thread.record;
   let answer: i64 = record == 0 ? -2 : expiryOrNone(record);
   if (answer >= 0) {
-    answer -= since;
+    // A key can outlive its time for a moment (twin/renewals.ts).
+    answer = max<i64>(answer - since, 1);
     // Unsigned: the sum can be above the highest integer.
     if (seconds) answer = (<u64>answer + 500) / 1000;
   }

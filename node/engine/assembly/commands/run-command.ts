@@ -86,6 +86,7 @@ import { executeScript } from '../scripts/run-script';
 import { beginTransaction, discardTransaction } from '../transactions/queue-commands';
 import { executeTransaction } from '../transactions/run-transaction';
 import { unwatchKeys, watchKeys, watchVersions } from '../transactions/watch';
+import { timeOfCall } from '../twin/renewals';
 import { bitField } from './bit-fields';
 import { bitOperation } from './bit-operation';
 import { bitCount, bitPosition, getBit, setBit } from './bits';
@@ -186,9 +187,9 @@ export function runCommand(thread: Thread): i32 {
     case CMD_PEXPIREAT:
       return expire(thread, 1, 0);
     case CMD_TTL:
-      return timeToLive(thread, true, thread.nowMs);
+      return timeToLive(thread, true, timeOfCall(thread));
     case CMD_PTTL:
-      return timeToLive(thread, false, thread.nowMs);
+      return timeToLive(thread, false, timeOfCall(thread));
     case CMD_EXPIRETIME:
       return timeToLive(thread, true, 0);
     case CMD_PEXPIRETIME:

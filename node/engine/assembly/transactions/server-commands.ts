@@ -5,6 +5,7 @@ import { PROCEED } from '../commands/command-access';
 import { writeUnsigned } from '../resp/numbers';
 import { replyInteger, writeArrayHeader, writeBulk } from '../resp/write-reply';
 import { countersOfDatabase } from '../twin/cell';
+import { timeOfCall } from '../twin/renewals';
 
 /** Whether the current command is DBSIZE, for a database whose keys are all in one slot. */
 export function countsDatabase(thread: Thread): bool {
@@ -17,10 +18,10 @@ export function replyDatabaseSize(thread: Thread): i32 {
   return PROCEED;
 }
 
-/** Replies with the time by which the keys of the transaction expire. It has whole milliseconds. */
+/** Replies with the time of the transaction. It has whole milliseconds. */
 export function replyTime(thread: Thread): i32 {
   const digits = numberScratch(thread);
-  const nowMs = <u64>thread.nowMs;
+  const nowMs = <u64>timeOfCall(thread);
   thread.out += writeArrayHeader(thread.out, 2);
   thread.out += writeBulk(thread.out, digits, writeUnsigned(digits, nowMs / 1000));
   thread.out += writeBulk(thread.out, digits, writeUnsigned(digits, (nowMs % 1000) * 1000));

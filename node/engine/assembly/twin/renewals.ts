@@ -56,3 +56,8 @@ export function resumeTime(thread: Thread): void {
   thread.nowMs = thread.callNowMs;
   thread.callNowMs = 0;
 }
+
+/** Returns the time for replies such as that of TTL, which never stops. */
+export function timeOfCall(thread: Thread): i64 {
+  return thread.callNowMs == 0 ? thread.nowMs : thread.callNowMs;
+}
