@@ -31,7 +31,10 @@ async function restartFollower({ delayMs, valueBytes, logBytesMax, nodes = 3 }: 
   const leader = cluster.leaderOf(0);
   const follower = processes.findLast((one) => one !== leader);
   if (leader === undefined || follower === undefined) throw new Error('the shard has no leader');
-  cluster.network.delayMs = (from, to) => ([from, to].includes(follower.node) ? delayMs : 1);
+  const setDelay = (ms: number): void => {
+    cluster.network.delayMs = (from, to) => ([from, to].includes(follower.node) ? ms : 1);
+  };
+  setDelay(delayMs);
   const waitsMs: number[] = [];
   const writeNext = (): void => {
     const sentMs = clock.nowMs;
@@ -56,7 +59,7 @@ async function restartFollower({ delayMs, valueBytes, logBytesMax, nodes = 3 }: 
     if (cluster.failure !== undefined) throw cluster.failure;
     return isMember();
   };
-  return { joinsWithin, waitsMs };
+  return { joinsWithin, waitsMs, stall: () => setDelay(60_000) };
 }
 
 describe('a slow follower of a steadily written shard', function () {
@@ -88,14 +91,25 @@ describe('a slow follower of a steadily written shard', function () {
     expect(await joinsWithin(3_000)).to.equal(true);
   });
 
-  it('delays few writes if it is far too slow', async () => {
+  it('delays no write if it is far too slow', async () => {
     const { joinsWithin, waitsMs } = await restartFollower({
       delayMs: 200,
       valueBytes: 1,
       logBytesMax: 2 ** 22,
     });
     expect(await joinsWithin(12_000)).to.equal(false);
-    expect(Math.max(...waitsMs)).to.be.below(600);
-    expect(waitsMs.filter((ms) => ms > 10).length).to.be.below(waitsMs.length / 10);
+    expect(Math.max(...waitsMs)).to.be.below(10);
+  });
+
+  it('delays one commit if it stalls while it catches up', async () => {
+    const load = { delayMs: 40, valueBytes: 1, logBytesMax: 2 ** 22 };
+    const { joinsWithin, waitsMs, stall } = await restartFollower(load);
+    // The first wait has begun when no write ends for a while.
+    for (let known = -1; known < waitsMs.length; await joinsWithin(10)) known = waitsMs.length;
+    stall();
+    const before = waitsMs.length;
+    expect(await joinsWithin(600)).to.equal(false);
+    expect(Math.max(...waitsMs)).to.be.within(250, 350);
+    expect(waitsMs.length - before).to.be.above(500);
   });
 });

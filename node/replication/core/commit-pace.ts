@@ -39,6 +39,8 @@ function pacedLag(state: State, { to, progress }: Target): number | undefined {
   if (isMember || sendAfter === undefined || nowMs < progress.unpacedUntilMs) return undefined;
   const isSilent = nowMs - progress.lastMessageAtMs >= silenceMs(state);
   if (isSilent || leaving.has(to) || progress.outOfMemoryAnswers > 0) return undefined;
+  // Such a member would slow down all writes.
+  if (2 * progress.roundTripMs > promiseMs(state) * limits.pacePromises) return undefined;
   // A snapshot can take minutes. It only delays writes if they would make it start again.
   const isPaced =
     snapshot === undefined

@@ -151,6 +151,9 @@ export interface Progress {
   /** The next entries start after this position; undefined: start with the first pending entry. */
   sendAfter: Position | undefined;
   sentTo: number;
+  /** When new entries were last sent to it, and how long the last such ones took until their acknowledgement. */
+  sentAtMs: number;
+  roundTripMs: number;
   resendAtMs: number;
   /** How often the same entries were sent since the last acknowledgement. */
   resends: number;

@@ -105,6 +105,8 @@ function updateProgress(state: State, progress: Progress, body: Acknowledgement)
   const { log, nowMs } = state;
   progress.lastMessageAtMs = nowMs;
   progress.resends = 0;
+  const isNew = body.held.sequence > (progress.sendAfter?.sequence ?? -1);
+  if (isNew) progress.roundTripMs = nowMs - progress.sentAtMs;
   if (body.snapshot !== undefined) progress.appliedInSnapshot = body.applied.sequence;
   if (body.problem === 'out-of-memory') {
     // A member without memory stays in the set, and the batch in flight waits for it. To remove it
@@ -269,6 +271,7 @@ export function replicateEntries(state: State): void {
       sendSnapshot(state, { to, progress, leadership, member: mayBeHolder(state, to) });
     }
     if (!reached || (nowMs < progress.resendAtMs && !hasUnsentEntries(state, progress))) continue;
+    if (hasUnsentEntries(state, progress)) progress.sentAtMs = nowMs;
     progress.resendAtMs = nextResendAtMs(state, progress);
     before = sendEntries(state, leadership, { to, progress, before });
   }
@@ -380,6 +383,8 @@ function chooseTargets(state: State, leadership: Leadership): Set<Incarnation> {
       commitIndexSent: 0,
       sendAfter: undefined,
       sentTo: -1,
+      sentAtMs: nowMs,
+      roundTripMs: 0,
       resendAtMs: nowMs,
       resends: 0,
       lastMessageAtMs: nowMs,
