@@ -207,7 +207,7 @@ export class CommandGuard {
   /** Whether the command in the reader must wait for the end of a pause. */
   #isPaused(): boolean {
     const { client, context } = this.#options;
-    if (!client.isPaused) return false;
+    if (!client.isPaused || client.isSentinel) return false;
     client.isPaused = context.pause.isActive;
     client.updateGuard();
     return context.pause.mustWait(reader.row() ?? reader.manyKeysRow());

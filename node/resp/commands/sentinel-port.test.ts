@@ -21,8 +21,9 @@ for (const table of [users, openToAll]) {
       };
 
     it(
-      'answers the greetings and health checks of clients',
-      withClients(async (sentinel) => {
+      'answers the greetings and health checks of clients, also during a pause',
+      withClients(async (sentinel, user) => {
+        await user.expect(['CLIENT', 'PAUSE', '600000', 'ALL'], '+OK\r\n');
         await sentinel.expect(['PING'], '+PONG\r\n');
         await sentinel.expect(['CLIENT', 'TRACKING', 'ON', 'OPTIN'], '+OK\r\n');
         await sentinel.expect(['CLIENT', 'SETNAME', 'shop'], '+OK\r\n');
