@@ -29,6 +29,8 @@ export interface BatchesOptions {
   readonly engine: { readonly gathered: Gathered };
   /** This thread has written to the open batch of this shard. The replication home must seal it. */
   readonly onGathered: (shard: number) => void;
+  /** See `requestTurn`. */
+  readonly onOvertaken?: (shard: number) => void;
 }
 
 export class Batches {
@@ -78,6 +80,11 @@ export class Batches {
     const waiters = this.#endWaiters.get(shard) ?? new Set();
     this.#endWaiters.set(shard, waiters.add(resolve));
     await Promise.race([promise, latest]).finally(() => waiters.delete(resolve));
+  }
+
+  /** A command has found the shard's batch in flight again. The next batch should wait for it (batch-turns.ts). */
+  requestTurn(shard: number): void {
+    this.#options.onOvertaken?.(shard);
   }
 
   resolve(shard: number, batch: number, outcome: Outcome): void {

@@ -67,6 +67,11 @@ export const limits = {
    */
   retryMs: 1,
   /**
+   * How long an open batch waits for another data thread that has requested a turn. Shorter: it ends before
+   * the event-loop turn of a busy thread. Longer: other writers wait longer if that thread has nothing to write.
+   */
+  threadTurnMsMax: 10,
+  /**
    * Free bytes that every follower of a shard must have. Below the first value, the leader rejects
    * writes that need memory. It accepts them again from the second value on. Lower: more writes are
    * in flight when a follower is full. The values are close, so that a client that deletes a little

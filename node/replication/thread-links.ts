@@ -1,10 +1,11 @@
 /**
  * Connects the replication home with the other data threads. These threads report the shards that
- * they have written to. The home reports the outcomes of the batches. Messages are arrays of
- * numbers, and each side sends at most one per event-loop turn.
+ * they have written to, or request a turn with `~shard`. The home reports the outcomes of the batches.
+ * Messages are arrays of numbers, and each side sends at most one per event-loop turn.
  */
 
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
+import type { BatchTurns } from './batch-turns.ts';
 import type { Outcome } from './batches.ts';
 import type { BatchInFlight } from './shard-batches.ts';
 
@@ -38,10 +39,15 @@ export const portsOf = ({ ports }: ThreadLinks): MessagePort[] =>
 export class HomeEnd {
   readonly #lines: { readonly thread: bigint; readonly line: Line }[] = [];
 
-  constructor({ ports }: ThreadLinks, onGathered: (shard: number) => void) {
+  constructor({ ports }: ThreadLinks, turns: Pick<BatchTurns, 'handleGathered' | 'requestTurn'>) {
     ports.forEach((port, thread) => {
       if (port === undefined) return;
-      port.on('message', (shards: readonly number[]) => shards.forEach(onGathered));
+      port.on('message', (shards: readonly number[]) => {
+        for (const shard of shards) {
+          if (shard < 0) turns.requestTurn(~shard, thread);
+          else turns.handleGathered(shard, thread);
+        }
+      });
       this.#lines.push({ thread: 1n << BigInt(thread), line: new Line(port) });
     });
   }
@@ -82,9 +88,18 @@ export class AwayEnd {
   }
 
   gathered(shard: number): void {
-    if (this.#reported.has(shard)) return;
-    this.#reported.add(shard);
-    this.#line.add(shard);
+    this.#reportOnce(shard);
+  }
+
+  requestTurn(shard: number): void {
+    // After its turn, a late request would delay a batch in vain.
+    if (!this.#reported.has(shard)) this.#reportOnce(~shard);
+  }
+
+  #reportOnce(number: number): void {
+    if (this.#reported.has(number)) return;
+    this.#reported.add(number);
+    this.#line.add(number);
   }
 }
 

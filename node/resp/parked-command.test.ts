@@ -5,7 +5,7 @@ import { ParkReason } from '../engine/types.ts';
 import { ClientTime } from '../runtime/client-time.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import { Turn } from '../runtime/turn.ts';
-import { ParkedCommand } from './parked-command.ts';
+import { ParkedCommand, type ParkedOwner } from './parked-command.ts';
 import type { ConnectionContext } from './resp-context.ts';
 
 const promiseMs = 1_000;
@@ -24,6 +24,7 @@ type Reason = Parameters<ParkedCommand['park']>[1];
 
 function makeContext(monotonicMs: () => number, serving: () => Serving): ConnectionContext {
   return {
+    batches: { requestTurn: () => {} },
     clock: { monotonicMs },
     engine: { serving },
     parking: { park: () => true },
@@ -138,5 +139,18 @@ describe('a write behind a slow batch', () => {
     const retry = { turnMs: 0, reason: ParkReason.NotServing };
     const outcome = waitBehindBatch(isolated, { retry });
     expect(outcome).to.deep.equal({ error: 'CLUSTERDOWN', waitedMs: 1.5 * usualMs });
+  });
+});
+
+describe('a command that finds a batch in flight', () => {
+  it('requests a turn for its thread at the second time', () => {
+    const requested: number[] = [];
+    const context = makeContext(() => 1, isolated);
+    context.batches.requestTurn = (shard) => void requested.push(shard);
+    const command = new ParkedCommand(context, {} as ParkedOwner);
+    command.park(5, ParkReason.Frozen);
+    expect(requested).to.deep.equal([]);
+    command.park(5, ParkReason.Frozen);
+    expect(requested).to.deep.equal([5]);
   });
 });

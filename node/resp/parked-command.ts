@@ -51,8 +51,9 @@ export class ParkedCommand implements Parked {
   }
 
   park(shard: number, reason: ShardReason): void {
-    const { clock, engine, parking, settings, statistics } = this.#context;
+    const { batches, clock, engine, parking, settings, statistics } = this.#context;
     const nowMs = clock.monotonicMs();
+    if (reason === ParkReason.Frozen && this.#sinceMs !== 0) batches.requestTurn(shard);
     if (this.#sinceMs === 0) {
       this.#sinceMs = nowMs;
       this.#countedFromMs = nowMs;

@@ -12,6 +12,7 @@ import { attachEngine } from '../engine/engine.ts';
 import type { GrpcContext } from '../grpc/grpc-context.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
 import { followOrders, type HostLink, sendReport } from '../replication/agent-link.ts';
+import { BatchTurns } from '../replication/batch-turns.ts';
 import { Batches } from '../replication/batches.ts';
 import { writeMoveRequest } from '../replication/move-requests.ts';
 import { peerIdentityOf } from '../replication/peers/peer-hello.ts';
@@ -74,6 +75,7 @@ class DataThread {
   readonly #evictor: Evictor;
   readonly #host: ShardHost | undefined;
   readonly #away: AwayEnd | undefined;
+  readonly #turns = new BatchTurns((shard) => this.#host?.scheduleSeal(shard));
   readonly #log;
   #settings;
   readonly #time: ShardTime;
@@ -98,7 +100,11 @@ class DataThread {
     this.#settings = start.settings;
     this.#log = makeLog({ level: start.settings.logLevel, node: identity.node, thread });
     this.#questions = new ThreadQuestions(post);
-    const batches = new Batches({ engine, onGathered: (shard) => this.#onGathered(shard) });
+    const batches = new Batches({
+      engine,
+      onGathered: (shard) => this.#onGathered(shard),
+      onOvertaken: (shard) => this.#away?.requestTurn(shard),
+    });
     this.#services = makeServices(start, {
       ...{ engine, batches, clock, topology: this.#topology, log: this.#log },
       nowMicroseconds: () => this.#time.nowMicroseconds(),
@@ -115,10 +121,11 @@ class DataThread {
     // The first keys can be loaded before its timer fires.
     this.#sweeper.sweep();
     if (start.link !== undefined) {
-      const home = new HomeEnd(start.links, (shard) => this.#onGathered(shard));
+      const home = new HomeEnd(start.links, this.#turns);
       const host = this.#startHost(start.link, {
         onResolved: (batch, outcome) => {
           if (outcome === 'committed') {
+            this.#turns.handleCommit(batch.shard);
             this.#sweeper.handleCommit(batch.shard);
             this.#evictor.handleCommit();
           }
@@ -231,8 +238,8 @@ class DataThread {
   }
 
   #onGathered(shard: number): void {
-    this.#host?.scheduleSeal(shard);
-    this.#away?.gathered(shard);
+    if (this.#away === undefined) this.#turns.handleGathered(shard, replicationHome);
+    else this.#away.gathered(shard);
   }
 
   async listen(): Promise<void> {

@@ -18,6 +18,7 @@ export class ShardPatience {
     const { engine, batches, clock, settings } = this.#services;
     const nowMs = clock.monotonicMs();
     if (this.#deadlineMs === 0) this.#deadlineMs = nowMs + 2 * settings().promiseMilliseconds;
+    else batches.requestTurn(this.#shard);
     if (nowMs >= this.#deadlineMs) return false;
     const changed = engine.waitForShard(this.#shard, Math.ceil(this.#deadlineMs - nowMs));
     // That wait ends in a later turn, when steady writes have sealed the next batch.
