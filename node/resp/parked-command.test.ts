@@ -143,13 +143,15 @@ describe('a write behind a slow batch', () => {
 });
 
 describe('a command that finds a batch in flight', () => {
-  it('requests a turn for its thread at the second time', () => {
+  it('requests a turn for its thread if it has waited long', () => {
     const requested: number[] = [];
-    const context = makeContext(() => 1, isolated);
+    let nowMs = 1;
+    const context = makeContext(() => nowMs, isolated);
     context.batches.requestTurn = (shard) => void requested.push(shard);
     const command = new ParkedCommand(context, {} as ParkedOwner);
     command.park(5, ParkReason.Frozen);
     expect(requested).to.deep.equal([]);
+    nowMs += serverLimits.overtakenMs;
     command.park(5, ParkReason.Frozen);
     expect(requested).to.deep.equal([5]);
   });

@@ -53,7 +53,6 @@ export class ParkedCommand implements Parked {
   park(shard: number, reason: ShardReason): void {
     const { batches, clock, engine, parking, settings, statistics } = this.#context;
     const nowMs = clock.monotonicMs();
-    if (reason === ParkReason.Frozen && this.#sinceMs !== 0) batches.requestTurn(shard);
     if (this.#sinceMs === 0) {
       this.#sinceMs = nowMs;
       this.#countedFromMs = nowMs;
@@ -62,6 +61,8 @@ export class ParkedCommand implements Parked {
       this.#countedFromMs =
         reason === this.#reason ? this.#countedFromMs + nowMs - this.#wokenMs : nowMs;
     }
+    const isOvertaken = nowMs - this.#sinceMs >= serverLimits.overtakenMs;
+    if (reason === ParkReason.Frozen && isOvertaken) batches.requestTurn(shard);
     this.#shard = shard;
     this.#reason = reason;
     const patienceMs = settings().promiseMilliseconds * patiencePromises(engine.serving(shard));

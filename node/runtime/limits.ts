@@ -242,6 +242,8 @@ export const serverLimits = {
    * leader on a busy host try another node later.
    */
   parkedStallMs: 100,
+  /** After this wait, a write requests a turn for its thread. Shorter: more batches wait, and throughput falls. */
+  overtakenMs: 20,
   /**
    * Connections of one thread that wait for shards. Further commands get the error BUSY at once.
    */
