@@ -20,8 +20,8 @@ export interface Publication {
 }
 
 /**
- * Returns the number of subscribers on this node. -1: a part of the patterns could not be matched in time, so the
- * message is refused.
+ * Returns the number of subscribers on this node, and for the port `any` also those that other nodes have reported.
+ * -1: a part of the patterns could not be matched in time, so the message is refused.
  */
 export type CountReceivers = (channel: string, isSharded: boolean) => number;
 

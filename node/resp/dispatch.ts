@@ -12,16 +12,16 @@ import type { InputAllowance } from './input-allowance.ts';
 import { noRoomForArguments, reserveSearchArguments } from './long-searches.ts';
 import { eventTypesCommand } from './notifications/event-types-command.ts';
 import { countReceiversCommand } from './pubsub/count-receivers-command.ts';
+import { subscriberCountsCommand } from './pubsub/subscriber-counts-command.ts';
 import type { Services } from './resp-context.ts';
 import type { Reply } from './resp-reply.ts';
 import { changedKeysCommand } from './tracking/changed-keys-command.ts';
 
 /** Commands between nodes. They are not in the command table, and clients get the error for unknown commands. */
 const nodeCommands: ReadonlyMap<string, ServerCommand> = new Map(
-  [changedKeysCommand, countReceiversCommand, eventTypesCommand].map((command) => [
-    command.name,
-    command,
-  ]),
+  [changedKeysCommand, countReceiversCommand, eventTypesCommand, subscriberCountsCommand].map(
+    (command) => [command.name, command],
+  ),
 );
 
 /** The arguments of a command that the engine leaves to JavaScript. */

@@ -29,6 +29,7 @@ import { EventTypesSharing } from './notifications/event-types-sharing.ts';
 import type { EventTypesChange } from './notifications/shared-event-types.ts';
 import { Outbox } from './outbox.ts';
 import { Parking } from './parking.ts';
+import { SubscriberSharing } from './pubsub/subscriber-sharing.ts';
 import type { Answer, Question } from './questions.ts';
 import { ReceivedInput } from './received-input.ts';
 import { RespConnection } from './resp-connection.ts';
@@ -75,6 +76,7 @@ export class RespServer {
   #router: RequestRouter | undefined;
   #scriptSharing: ScriptSharing | undefined;
   #eventTypesSharing: EventTypesSharing | undefined;
+  #subscriberSharing: SubscriberSharing | undefined;
   #external: Promise<ExternalPorts> | undefined;
   /** Set when the node shuts down. */
   #drain: ConnectionDrain | undefined;
@@ -168,6 +170,12 @@ export class RespServer {
           eventTypes: notifications.eventTypes,
           monotonicMs: clock.monotonicMs,
           onChange: (change) => void ask({ kind: 'event-types', change }),
+        });
+        server.#subscriberSharing = new SubscriberSharing({
+          router: server.#router,
+          interest: options.services.pubsub.interest,
+          time: options.services.time,
+          monotonicMs: clock.monotonicMs,
         });
         await server.#listen(any.port, { router: server.#router, isExternal: false });
       }
@@ -431,6 +439,8 @@ export class RespServer {
     this.#router?.reads.endAbandoned();
     void this.#movedChannels.endMovedSubscriptions();
     this.#scriptSharing?.share();
+    void this.#subscriberSharing?.share();
+    this.#services.pubsub.remote.forgetClosedNodes();
     void this.#eventTypesSharing?.share();
     this.#drain?.scheduleClosing();
     const lingerMs = this.#drain === undefined ? this.#times.lingerMs : serverLimits.drainLingerMs;

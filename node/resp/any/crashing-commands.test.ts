@@ -76,7 +76,8 @@ describe('a command that may crash nodes', () => {
         throw new Error('memory access out of bounds');
       },
     };
-    const context = { engine, clock, scripts: {}, time: { isOverAfter: () => false } };
+    const pubsub = { remote: { beginCounting: () => {} } };
+    const context = { engine, clock, pubsub, scripts: {}, time: { isOverAfter: () => false } };
     const executor = new RequestExecutor(context as unknown as ExecutorContext);
     const sent: string[] = [];
     const from: RequestConnection = {

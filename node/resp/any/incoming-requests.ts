@@ -34,6 +34,7 @@ export class IncomingRequests {
     }
     let isAnswered = false;
     executor.execute(request, {
+      peer: from,
       get isGone() {
         return from.closed || (request.id === undefined && this.isOutdated === true);
       },

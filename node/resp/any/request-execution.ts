@@ -194,7 +194,9 @@ export class RequestExecution implements Parked, Holder {
     const { engine, batches, clock, scripts } = context;
     const { permission } = scripts;
     scripts.permission = scriptPermission(request.keys);
+    context.pubsub.remote.beginCounting();
     const stop = handles.execute(handle, this.#commandsToRun(), this.#at, clock);
+    context.pubsub.remote.endCounting();
     scripts.permission = permission;
     if (stop === undefined) {
       this.#abandon(id);

@@ -16,6 +16,7 @@ import type { SpareMemory } from '../../runtime/spare-memory.ts';
 import type { ScriptRunner } from '../../scripts/script-runner.ts';
 import type { Parking } from '../parking.ts';
 import type { PubSub } from '../pubsub/pubsub.ts';
+import type { Reporter } from '../pubsub/remote-subscribers.ts';
 import type { ConnectionContext } from '../resp-context.ts';
 import { ArrivalWatches } from './arrival-watches.ts';
 import { EngineHandles } from './engine-handles.ts';
@@ -41,6 +42,8 @@ export interface ExecutorContext {
 
 /** Waits for the answer to a request. */
 export interface Requester {
+  /** The connection of the node that has sent the command, unless it is this node. */
+  readonly peer?: Reporter | undefined;
   /** Nobody waits any more. Commands that have not run are dropped. */
   readonly isGone: boolean;
   /** The client has given up, and may have sent a newer write. This one must not wait for a leader. */

@@ -136,6 +136,11 @@ export class RequestRouter implements Forwarding {
   }
 
   /** The connections to these nodes. */
+  get connections(): RequestConnection[] {
+    return this.otherNodes().flatMap((node) => this.#options.network?.connectionTo(node) ?? []);
+  }
+
+  /** Describes these connections. */
   get links(): readonly PeerLink[] {
     return this.#options.network?.links ?? [];
   }

@@ -9,7 +9,7 @@ import { ShardCaller } from './shard-caller.ts';
 /** Their replies don't depend on a shard. */
 const commandsOfNode: ReadonlySet<string> = new Set([
   ...['CHANGEDKEYS', 'CLIENT', 'COUNTRECEIVERS', 'EVENTTYPES', 'PUBSUB', 'SCRIPT'],
-  ...['BGREWRITEAOF', 'BGSAVE', 'LASTSAVE', 'SAVE'],
+  ...['BGREWRITEAOF', 'BGSAVE', 'LASTSAVE', 'SAVE', 'SUBSCRIBERCOUNTS'],
 ]);
 
 interface RunningRequest {
@@ -55,7 +55,8 @@ export function callOnShard(
     return now.shard === shard && !now.isDivided && epochOf(engine, shard) === epoch;
   };
   const finish = (): void => onReply(isForNode || isUnchanged() ? reply.bytes() : undefined);
-  const caller = new ShardCaller({ protocol, shard, database, isGone: () => requester.isGone });
+  const isGone = (): boolean => requester.isGone;
+  const caller = new ShardCaller({ protocol, shard, database, isGone, peer: requester.peer });
   const done = dispatch(caller, engine.result, reply);
   if (done === undefined) finish();
   else void done.then(finish);

@@ -2,6 +2,7 @@
 import { User } from '../../access/user.ts';
 import { Client } from '../client-state.ts';
 import type { Caller, CallerSettings } from '../commands/command.ts';
+import type { Reporter } from '../pubsub/remote-subscribers.ts';
 
 export interface ShardCallerOptions {
   readonly protocol: 2 | 3;
@@ -10,6 +11,7 @@ export interface ShardCallerOptions {
   /** The ID of the client, if it is connected to this node. */
   readonly clientId?: number;
   readonly isGone?: () => boolean;
+  readonly peer?: Reporter | undefined;
 }
 
 /** The node of the client has checked its rights. */
@@ -28,6 +30,7 @@ export class ShardCaller implements Caller {
   readonly subscriber = undefined;
   readonly settings = settings;
   readonly onlyShard: number;
+  readonly peer: Reporter | undefined;
   readonly #isGone: () => boolean;
 
   constructor({
@@ -35,12 +38,14 @@ export class ShardCaller implements Caller {
     protocol,
     shard,
     database,
+    peer,
     isGone = () => false,
   }: ShardCallerOptions) {
     this.client = new Client({ id: clientId, address: '', localAddress: '', nowMs: 0, user });
     this.client.protocol = protocol;
     this.client.database = database;
     this.onlyShard = shard;
+    this.peer = peer;
     this.#isGone = isGone;
   }
 

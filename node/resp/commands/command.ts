@@ -7,12 +7,15 @@ import { type KeyCounts, slotOfDatabase } from '../../engine/database-functions.
 import { engineLimits } from '../../engine/limits.ts';
 import { ledShards } from '../../runtime/led-shards.ts';
 import type { Client } from '../client-state.ts';
+import type { Reporter } from '../pubsub/remote-subscribers.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
 import type { Services } from '../resp-context.ts';
 import type { Reply } from '../resp-reply.ts';
 
 /** The connection that a command came from. */
 export interface Caller {
+  /** The connection of the node that has sent the command, unless it is this node. */
+  readonly peer?: Reporter | undefined;
   readonly client: Client;
   /** Nobody can receive the reply any more. */
   readonly isClosed: boolean;

@@ -25,7 +25,7 @@ export interface Pattern extends Listeners {
 }
 
 /** The fixed cost of a pattern. */
-const stepsOfPattern = 20;
+export const stepsOfPattern = 20;
 
 export interface Matches {
   readonly patterns: readonly Pattern[];
@@ -38,6 +38,8 @@ const noMatches: Matches = { patterns: [], isComplete: true };
 export class NodeInterest {
   /** Steps of matching patterns since the last reset. */
   matchSteps = 0;
+  /** Number of all changes so far. */
+  changes = 0;
   readonly #threads: number;
   readonly #onMatched: (steps: number) => void;
   readonly #channels = new Map<string, Listeners>();
@@ -54,6 +56,7 @@ export class NodeInterest {
   }
 
   change(thread: number, { kind, name, by }: InterestChange): void {
+    this.changes++;
     const table = this.#table(kind);
     const listeners = table.get(name) ?? this.#add(kind, name);
     listeners.counts[thread] = (listeners.counts[thread] ?? 0) + by;

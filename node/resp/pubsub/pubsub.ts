@@ -17,6 +17,7 @@ import type { Client } from '../client-state.ts';
 import { aliasOfEvent } from './event-channels.ts';
 import { LocalSubscribers } from './local-subscribers.ts';
 import { type InterestChange, NodeInterest } from './node-interest.ts';
+import { RemoteSubscribers } from './remote-subscribers.ts';
 import {
   ClientSubscriptions,
   type Subscriber,
@@ -104,6 +105,8 @@ export class PubSub {
   /** Only the replication home has one. */
   network: PublicationNetwork | undefined;
   readonly interest: NodeInterest;
+  /** Only that of the replication home gets reports. */
+  readonly remote: RemoteSubscribers;
   readonly #options: PubSubOptions;
   readonly #local: LocalSubscribers;
   readonly #mesh: ThreadMesh;
@@ -115,6 +118,7 @@ export class PubSub {
     );
     this.#options = options;
     this.interest = interest;
+    this.remote = new RemoteSubscribers((steps) => time.isOverAfter(steps / stepsOfByte));
     this.#local = new LocalSubscribers({
       ...{ interest, time },
       onDelivered: (publication) => this.#count('deliveredBytes', publication),
@@ -129,7 +133,8 @@ export class PubSub {
       interest.matchSteps = 0;
       const receivers = interest.countReceivers(channel, isSharded);
       keptMessages.work += interest.matchSteps / stepsOfWork;
-      return receivers;
+      // The patterns of other nodes have their own bound. As work of the call, they could let a script fail.
+      return receivers < 0 ? receivers : receivers + this.remote.countReceivers(channel, isSharded);
     };
   }
 
