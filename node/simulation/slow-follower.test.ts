@@ -59,7 +59,7 @@ async function restartFollower({ delayMs, valueBytes, logBytesMax, nodes = 3 }: 
     if (cluster.failure !== undefined) throw cluster.failure;
     return isMember();
   };
-  return { joinsWithin, waitsMs, stall: () => setDelay(60_000) };
+  return { leader, joinsWithin, waitsMs, stall: () => setDelay(60_000) };
 }
 
 describe('a slow follower of a steadily written shard', function () {
@@ -93,12 +93,20 @@ describe('a slow follower of a steadily written shard', function () {
 
   it('delays no write if it is far too slow', async () => {
     const { joinsWithin, waitsMs } = await restartFollower({
-      delayMs: 200,
+      delayMs: 80,
       valueBytes: 1,
       logBytesMax: 2 ** 22,
     });
     expect(await joinsWithin(12_000)).to.equal(false);
     expect(Math.max(...waitsMs)).to.be.below(10);
+  });
+
+  it('joins although it is far too slow, if the only other copy shuts down', async () => {
+    const load = { nodes: 2, delayMs: 80, valueBytes: 1, logBytesMax: 2 ** 22 };
+    const { leader, joinsWithin } = await restartFollower(load);
+    expect(await joinsWithin(5_000)).to.equal(false);
+    leader.stop(() => {});
+    expect(await joinsWithin(10_000)).to.equal(true);
   });
 
   it('delays one commit if it stalls while it catches up', async () => {

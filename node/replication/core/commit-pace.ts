@@ -4,9 +4,17 @@
  * The next batch begins at each commit. So a replica that answers later than the members would
  * never hold the whole log. Therefore a commit waits until this replica lacks fewer entries than at
  * the last commit. That costs about as much time as its membership will. A later commit is always safe.
+ *
+ * A leader that shuts down also waits for a slow replica, which can soon have the only copy.
  */
 
-import { type Leadership, promiseMs, type State, type Target } from './core-state.ts';
+import {
+  type Leadership,
+  type Progress,
+  promiseMs,
+  type State,
+  type Target,
+} from './core-state.ts';
 import { limits } from './limits.ts';
 import { silenceMs } from './membership.ts';
 
@@ -15,7 +23,8 @@ export function delayCommit(state: State, leadership: Leadership): boolean {
   const { nowMs } = state;
   const { targets } = leadership;
   if (targets.some((target) => fallsBehind(state, target))) {
-    leadership.commitDueMs ??= nowMs + promiseMs(state) * limits.pacePromises;
+    const promises = state.isShuttingDown ? limits.shutdownPacePromises : limits.pacePromises;
+    leadership.commitDueMs ??= nowMs + promiseMs(state) * promises;
     if (nowMs < leadership.commitDueMs) return true;
   }
   for (const target of targets) {
@@ -34,17 +43,19 @@ function fallsBehind(state: State, target: Target): boolean {
 
 /** Returns the number of entries that a replica lacks. Undefined: commits don't wait for it here. */
 function pacedLag(state: State, { to, progress }: Target): number | undefined {
-  const { nowMs, log, leaving } = state;
+  const { nowMs, log, leaving, isShuttingDown } = state;
   const { isMember, sendAfter, held, snapshot } = progress;
-  if (isMember || sendAfter === undefined || nowMs < progress.unpacedUntilMs) return undefined;
+  if (isMember || sendAfter === undefined) return undefined;
   const isSilent = nowMs - progress.lastMessageAtMs >= silenceMs(state);
   if (isSilent || leaving.has(to) || progress.outOfMemoryAnswers > 0) return undefined;
-  // Such a member would slow down all writes.
-  if (2 * progress.roundTripMs > promiseMs(state) * limits.pacePromises) return undefined;
+  const takesEntries = snapshot === undefined ? held !== undefined : snapshot.number !== undefined;
+  if (!takesEntries) return undefined;
   // A snapshot can take minutes. It only delays writes if they would make it start again.
-  const isPaced =
-    snapshot === undefined
-      ? held !== undefined
-      : snapshot.number !== undefined && log.canForgetSoon(sendAfter);
+  const needsPace = snapshot === undefined || log.canForgetSoon(sendAfter);
+  const isPaced = isShuttingDown || (needsPace && !isTooSlow(state, progress));
   return isPaced ? log.last.sequence - sendAfter.sequence : undefined;
 }
+
+/** Such a member would slow down all writes. */
+const isTooSlow = (state: State, { roundTripMs, unpacedUntilMs }: Progress): boolean =>
+  state.nowMs < unpacedUntilMs || 2 * roundTripMs > promiseMs(state) * limits.pacePromises;

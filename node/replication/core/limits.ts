@@ -122,6 +122,8 @@ export const limits = {
    * its round trips. Longer: writes pause longer if that replica stalls.
    */
   pacePromises: 0.25,
+  /** The same during a shutdown. Shorter: writes outrun the copy on a slow link, and the shard can be lost. */
+  shutdownPacePromises: 2,
   /** Promises without such waits after one was in vain. Fewer: a very slow replica delays more writes. */
   unpacedPromises: 5,
   /** The part of a promise for which a hand-over waits for the batch in flight. */
