@@ -7,7 +7,7 @@ import { freeBase, freePort, freePorts } from './free-ports.ts';
 describe('free ports', () => {
   it('are returned once, and are below the range for connections', async () => {
     const ports = (await freePorts(20)).flatMap((node) => Object.values(node) as number[]);
-    expect(new Set(ports).size).to.equal(100);
+    expect(new Set(ports).size).to.equal(120);
     expect(Math.max(...ports)).to.be.lessThan(32_768);
   });
 
