@@ -50,7 +50,7 @@ function pacedLag(state: State, { to, progress }: Target): number | undefined {
   if (isSilent || leaving.has(to) || progress.outOfMemoryAnswers > 0) return undefined;
   const takesEntries = snapshot === undefined ? held !== undefined : snapshot.number !== undefined;
   if (!takesEntries) return undefined;
-  // A snapshot can take minutes. It only delays writes if they would make it start again.
+  // A snapshot can take minutes. It only delays writes that would restart it, except in a shutdown.
   const needsPace = snapshot === undefined || log.canForgetSoon(sendAfter);
   const isPaced = isShuttingDown || (needsPace && !isTooSlow(state, progress));
   return isPaced ? log.last.sequence - sendAfter.sequence : undefined;

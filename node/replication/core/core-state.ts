@@ -151,8 +151,9 @@ export interface Progress {
   /** The next entries start after this position; undefined: start with the first pending entry. */
   sendAfter: Position | undefined;
   sentTo: number;
-  /** When new entries were last sent to it, and how long the last such ones took until their acknowledgement. */
+  /** When the leader last sent new entries to it. */
   sentAtMs: number;
+  /** How long its last acknowledgement of new entries took. */
   roundTripMs: number;
   resendAtMs: number;
   /** How often the same entries were sent since the last acknowledgement. */

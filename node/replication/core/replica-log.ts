@@ -79,7 +79,7 @@ export class Log {
     return this.at(sequence).epoch === epoch;
   }
 
-  /** Whether this position is in the older half of a log that is about as long as it can always be. */
+  /** Whether this position is in the older half of the log. False while the log uses under half of its own share. */
   canForgetSoon({ sequence }: Position): boolean {
     const middle = (this.#history.base.sequence + this.applied.sequence) / 2;
     return sequence < middle && this.bytes > this.#memory.shardBytes / 2;
