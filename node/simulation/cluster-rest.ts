@@ -13,27 +13,35 @@ import { Violation } from './simulation-world.ts';
  * Returns undefined at rest, otherwise what is missing. Throws a Violation for an error that time
  * can't repair.
  */
-export function unrest(cluster: Cluster): string | undefined {
+export const unrest = (cluster: Cluster): string | undefined =>
+  findFirstReason(cluster, (one) => findOutage(cluster, one) ?? findDifference(cluster, one));
+
+/** Returns what a cluster lacks whose clients still write. Its copies can differ. */
+export const findMissingRepair = (cluster: Cluster): string | undefined =>
+  findFirstReason(cluster, (one) => findOutage(cluster, one));
+
+function findFirstReason(
+  cluster: Cluster,
+  checkShard: (checker: ShardChecker) => string | undefined,
+): string | undefined {
   const ending = cluster.processes.find(({ stopping }) => stopping);
   if (ending !== undefined) return `${ending.self} has not ended yet`;
   const { store, nextShard } = cluster;
   if (store.lease(nextShard) !== undefined) return `shard ${nextShard} is still planned`;
   for (const checker of cluster.checkers) {
-    const reason = unrestOf(cluster, checker);
+    const reason = checkShard(checker);
     if (reason !== undefined) return `shard ${checker.shard}: ${reason}`;
   }
   return undefined;
 }
 
-function unrestOf(cluster: Cluster, checker: ShardChecker): string | undefined {
-  const { shard } = checker;
+function findOutage(cluster: Cluster, { shard }: ShardChecker): string | undefined {
   const lease = cluster.store.lease(shard);
   if (lease === undefined) return 'it has no Lease';
   const { leader, inSync, assignment, parent } = lease;
   if (parent !== undefined) return `its Lease still names the parent ${parent}`;
   const process = cluster.leaderOf(shard);
-  const core = process?.core(shard);
-  if (process === undefined || core === undefined) return `no leader: ${leader} is named`;
+  if (process?.core(shard) === undefined) return `no leader: ${leader} is named`;
   const serving = process.engine.serving(shard);
   if (serving.role !== 'leader') return `${leader} does not lead`;
   if (!serving.writable || serving.readUntilMs <= process.nowMs) {
@@ -43,6 +51,15 @@ function unrestOf(cluster: Cluster, checker: ShardChecker): string | undefined {
   if (nodes !== [...assignment].sort().join()) {
     return `the set is ${inSync}, assigned are ${assignment}`;
   }
+  return undefined;
+}
+
+function findDifference(cluster: Cluster, checker: ShardChecker): string | undefined {
+  const { shard } = checker;
+  const { leader, inSync = [] } = cluster.store.lease(shard) ?? {};
+  const process = cluster.leaderOf(shard);
+  const core = process?.core(shard);
+  if (process === undefined || core === undefined) return 'it has no leader';
   const others = inSync.map((one) => cluster.process(nodeOf(one)));
   const { sequence } = core.positions.applied;
   if (others.some((one) => one?.core(shard)?.positions.applied.sequence !== sequence)) {

@@ -6,7 +6,7 @@ import { costsText, measureCosts } from './lease-costs.ts';
 import { type ProfileName, profiles } from './profiles.ts';
 import { simulate } from './simulate.ts';
 
-const usage = `npm run simulate -- [--seeds N] [--from S] [--profile NAME] [--min-in-sync N] [--trace]
+const usage = `npm run simulate -- [--seeds N] [--from S] [--profile NAME] [--min-in-sync N] [--steady-writes] [--trace]
 npm run simulate -- --break RULE   breaks a rule, and returns 1 if the simulation finds it
 npm run simulate -- --break all    a table of all rules
 npm run simulate -- --list-rules
@@ -18,6 +18,7 @@ const options = {
   from: { type: 'string', default: '1' },
   profile: { type: 'string' },
   'min-in-sync': { type: 'string' },
+  'steady-writes': { type: 'boolean', default: false },
   break: { type: 'string' },
   'list-rules': { type: 'boolean', default: false },
   costs: { type: 'boolean', default: false },
@@ -27,6 +28,7 @@ const options = {
 
 const values = read();
 const minInSync = values['min-in-sync'] === undefined ? undefined : Number(values['min-in-sync']);
+const hasSteadyWrites = values['steady-writes'];
 
 process.exitCode = await main();
 
@@ -72,6 +74,10 @@ async function main(): Promise<number> {
     console.error('--break needs the minimum of its profile: omit --min-in-sync');
     return 2;
   }
+  if (hasSteadyWrites && values.break !== undefined) {
+    console.error('--break needs the clients of its profile: omit --steady-writes');
+    return 2;
+  }
   const profile = values.profile as ProfileName | undefined;
   const broken = values.break;
   if (broken === 'all') return huntAll({ seeds, from });
@@ -92,7 +98,13 @@ async function runSeeds(options: {
   const start = process.cpuUsage();
   const counts = { operations: 0, lost: 0, epochs: 0 };
   for (let seed = from; seed < from + seeds; seed++) {
-    const result = await simulate({ seed, profile, minInSync, traced: values.trace });
+    const result = await simulate({
+      seed,
+      profile,
+      minInSync,
+      hasSteadyWrites,
+      traced: values.trace,
+    });
     counts.operations += result.operations;
     counts.lost += result.lost;
     counts.epochs += result.epochs;
@@ -125,13 +137,21 @@ async function show(given: {
   readonly broken?: BreakableRule;
 }): Promise<void> {
   const { seed, profile, seeds, broken } = given;
-  const { trace, violation } = await simulate({ seed, broken, profile, minInSync, traced: true });
+  const { trace, violation } = await simulate({
+    seed,
+    broken,
+    profile,
+    minInSync,
+    hasSteadyWrites,
+    traced: true,
+  });
   console.log((values.trace ? trace : trace.slice(-40)).join('\n'));
   console.log(`seed ${seed} (${profile}), ${seeds} seeds: ${violation?.message}`);
   const rule = broken === undefined ? '' : ` --break ${broken}`;
   const minimum = minInSync === undefined ? '' : ` --min-in-sync ${minInSync}`;
+  const writes = hasSteadyWrites ? ' --steady-writes' : '';
   console.log(
-    `again: npm run simulate -- --seeds 1 --from ${seed}${rule} --profile ${profile}${minimum} --trace`,
+    `again: npm run simulate -- --seeds 1 --from ${seed}${rule} --profile ${profile}${minimum}${writes} --trace`,
   );
 }
 

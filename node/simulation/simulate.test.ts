@@ -59,6 +59,15 @@ describe('simulation of clusters', function () {
     }
   });
 
+  it('gets all replicas in sync while clients still write, in every profile', async () => {
+    for (const profile of Object.keys(profiles) as ProfileName[]) {
+      for (let seed = 1; seed <= randomRuns(3); seed++) {
+        const { violation } = await simulate({ seed, profile, hasSteadyWrites: true });
+        expect(violation, `seed ${seed} (${profile}), --steady-writes`).to.equal(undefined);
+      }
+    }
+  });
+
   it('repeats a run exactly for the same seed', async () => {
     const first = await simulate({ seed: 7, traced: true });
     const second = await simulate({ seed: 7, traced: true });

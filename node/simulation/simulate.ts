@@ -5,7 +5,7 @@
 
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import type { BreakableRule } from '../replication/core/rules.ts';
-import { unrest } from './cluster-rest.ts';
+import { findMissingRepair, unrest } from './cluster-rest.ts';
 import { watchMoments } from './moments.ts';
 import type { Profile } from './profile.ts';
 import { type ProfileName, profiles } from './profiles.ts';
@@ -14,6 +14,7 @@ import { Cluster } from './simulated-cluster.ts';
 import { type FaultContext, type FaultName, faults } from './simulated-faults.ts';
 import { Operator } from './simulated-operator.ts';
 import { pick, Violation, type World } from './simulation-world.ts';
+import { startSteadyWrites } from './steady-writes.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 export interface RunOptions {
@@ -22,6 +23,8 @@ export interface RunOptions {
   readonly broken?: BreakableRule | undefined;
   /** Replaces the minimum of the profile, as far as its smallest assignment allows. */
   readonly minInSync?: number | undefined;
+  /** After the faults, all replicas must get in sync while clients still write. */
+  readonly hasSteadyWrites?: boolean;
   readonly traced?: boolean;
 }
 
@@ -67,7 +70,7 @@ export async function simulate({
       ? profile.minInSync
       : Math.min(given.minInSync, ...profile.assigned);
   const run = new Run({ clock, random, broken, note }, { ...profile, minInSync });
-  await run.run();
+  await run.run(given);
   const { cluster, clients } = run;
   return {
     violation: cluster.failure,
@@ -98,7 +101,7 @@ class Run {
     watchMoments(this.cluster, profile, () => this.#faulty);
   }
 
-  async run(): Promise<void> {
+  async run({ hasSteadyWrites }: Pick<RunOptions, 'hasSteadyWrites'>): Promise<void> {
     const { cluster, clients } = this;
     for (const node of cluster.names) cluster.start(node);
     this.#reconcile();
@@ -111,17 +114,8 @@ class Run {
     }
     clients.stop();
     this.#makePeace();
-    await this.#pass(500);
-    let restless: string | undefined;
-    for (let waitedMs = 0; cluster.failure === undefined; waitedMs += 100) {
-      const reason = this.#unrest();
-      if (reason === undefined) break;
-      if (waitedMs >= settleMs) {
-        restless = reason;
-        break;
-      }
-      await this.#pass(100);
-    }
+    const unrepaired = hasSteadyWrites ? await this.#repairUnderWrites() : undefined;
+    const restless = unrepaired ?? (await this.#waitWhile(unrest));
     // These reads find lost writes.
     clients.readAll();
     await this.#pass(100);
@@ -191,11 +185,24 @@ class Run {
     }
   }
 
-  #unrest(): string | undefined {
-    let reason: string | undefined;
-    this.cluster.guarded(() => {
-      reason = unrest(this.cluster);
-    });
-    return reason;
+  async #repairUnderWrites(): Promise<string | undefined> {
+    using _writes = startSteadyWrites(this.cluster);
+    const reason = await this.#waitWhile(findMissingRepair);
+    return reason && `under steady writes, ${reason}`;
+  }
+
+  /** Returns the reason that still applies after `settleMs`, or undefined if none applied earlier. */
+  async #waitWhile(findReason: typeof unrest): Promise<string | undefined> {
+    const { cluster } = this;
+    await this.#pass(500);
+    for (let waitedMs = 0; cluster.failure === undefined; waitedMs += 100) {
+      let reason: string | undefined;
+      cluster.guarded(() => {
+        reason = findReason(cluster);
+      });
+      if (reason === undefined || waitedMs >= settleMs) return reason;
+      await this.#pass(100);
+    }
+    return undefined;
   }
 }

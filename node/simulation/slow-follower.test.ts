@@ -91,6 +91,13 @@ describe('a slow follower of a steadily written shard', function () {
     expect(await joinsWithin(3_000)).to.equal(true);
   });
 
+  for (const nodes of [2, 3]) {
+    it(`joins although one batch fills the log, with ${nodes} copies`, async () => {
+      const load = { nodes, delayMs: 5, valueBytes: 16_000, logBytesMax: 2 ** 15 };
+      expect(await (await restartFollower(load)).joinsWithin(3_000)).to.equal(true);
+    });
+  }
+
   it('delays no write if it is far too slow', async () => {
     const { joinsWithin, waitsMs } = await restartFollower({
       delayMs: 80,

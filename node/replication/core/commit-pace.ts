@@ -4,6 +4,7 @@
  * The next batch begins at each commit. So a replica that answers later than the members would
  * never hold the whole log. Therefore a commit waits until this replica lacks fewer entries than at
  * the last commit. That costs about as much time as its membership will. A later commit is always safe.
+ * It also waits while it would push entries out of the log that the replica lacks. One batch can do that.
  *
  * A leader that shuts down also waits for a slow replica, which can soon have the only copy.
  */
@@ -17,6 +18,7 @@ import {
 } from './core-state.ts';
 import { limits } from './limits.ts';
 import { silenceMs } from './membership.ts';
+import type { Position } from './position.ts';
 
 /** Call this when nothing else delays the commit. If it returns false, the batch must commit now. */
 export function delayCommit(state: State, leadership: Leadership): boolean {
@@ -37,23 +39,32 @@ export function delayCommit(state: State, leadership: Leadership): boolean {
 }
 
 function fallsBehind(state: State, target: Target): boolean {
+  const held = pacedPosition(state, target);
+  if (held !== undefined && state.log.canForgetAtCommit(held)) return true;
   const lag = pacedLag(state, target) ?? 0;
   return lag > 0 && lag >= (target.progress.lagAtCommit ?? Number.POSITIVE_INFINITY);
 }
 
-/** Returns the number of entries that a replica lacks. Undefined: commits don't wait for it here. */
-function pacedLag(state: State, { to, progress }: Target): number | undefined {
-  const { nowMs, log, leaving, isShuttingDown } = state;
+/** Returns the number of entries that a replica lacks. Undefined: this number may grow. */
+function pacedLag(state: State, target: Target): number | undefined {
+  const { log, isShuttingDown } = state;
+  const held = pacedPosition(state, target);
+  if (held === undefined) return undefined;
+  // A snapshot can take minutes. It only delays writes that would restart it, except in a shutdown.
+  const mustShrink =
+    isShuttingDown || target.progress.snapshot === undefined || log.canForgetSoon(held);
+  return mustShrink ? log.last.sequence - held.sequence : undefined;
+}
+
+/** Returns the last entry that a replica holds. Undefined: commits don't wait for it here. */
+function pacedPosition(state: State, { to, progress }: Target): Position | undefined {
+  const { nowMs, leaving, isShuttingDown } = state;
   const { isMember, sendAfter, held, snapshot } = progress;
-  if (isMember || sendAfter === undefined) return undefined;
+  if (isMember) return undefined;
   const isSilent = nowMs - progress.lastMessageAtMs >= silenceMs(state);
   if (isSilent || leaving.has(to) || progress.outOfMemoryAnswers > 0) return undefined;
   const takesEntries = snapshot === undefined ? held !== undefined : snapshot.number !== undefined;
-  if (!takesEntries) return undefined;
-  // A snapshot can take minutes. It only delays writes that would restart it, except in a shutdown.
-  const needsPace = snapshot === undefined || log.canForgetSoon(sendAfter);
-  const isPaced = isShuttingDown || (needsPace && !isTooSlow(state, progress));
-  return isPaced ? log.last.sequence - sendAfter.sequence : undefined;
+  return takesEntries && (isShuttingDown || !isTooSlow(state, progress)) ? sendAfter : undefined;
 }
 
 /** Such a member would slow down all writes. */

@@ -59,7 +59,7 @@ export class History {
     segment.checksums[count] = checksum;
     segment.ends[count] = from + content.length;
     segment.count = count + 1;
-    this.#bytes += bytesOf(content.length);
+    this.#bytes += keptBytesOf(content.length);
     this.#last = { epoch, sequence };
   }
 
@@ -102,6 +102,18 @@ export class History {
     this.#base = { epoch: segment.epochs[to] as Epoch, sequence: segment.first + to };
   }
 
+  /** Returns the memory that stays in use while the entries after `sequence` are kept. It counts whole segments. */
+  bytesAfter(sequence: number): number {
+    let bytes = 0;
+    for (let index = this.#segments.length - 1; index >= 0; index--) {
+      const segment = this.#segments[index] as Segment;
+      const { first, count } = segment;
+      if (first + count - 1 <= sequence) break;
+      bytes += endOf(segment, count - 1) + count * limits.entryBytesExtra;
+    }
+    return Math.min(bytes, this.#bytes);
+  }
+
   #segmentWith(sequence: number): Segment {
     if (sequence > this.#base.sequence && sequence <= this.#last.sequence) {
       // Nearly all requests are for new entries.
@@ -142,7 +154,7 @@ const segmentOf = (first: number, entries: number, bytes: Uint8Array): Segment =
   ends: new Uint32Array(entries),
 });
 
-const bytesOf = (contentBytes: number): number => contentBytes + limits.entryBytesExtra;
+export const keptBytesOf = (contentBytes: number): number => contentBytes + limits.entryBytesExtra;
 
 /** The end of the entry at `index`. For -1, the start of the first one. */
 const endOf = ({ ends }: Segment, index: number): number =>

@@ -24,4 +24,9 @@ export class LogMemory {
     const bytesMax = isNeeded ? this.#bytesMax : this.#bytesMax / 2;
     return logBytes > this.shardBytes && this.bytes > bytesMax;
   }
+
+  /** Returns the size up to which a needed log can grow, if it now has `logBytes`. */
+  roomFor(logBytes: number): number {
+    return Math.max(this.shardBytes, this.#bytesMax - (this.bytes - logBytes));
+  }
 }

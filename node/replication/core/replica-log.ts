@@ -8,7 +8,7 @@
  */
 
 import { InvariantError } from './assert.ts';
-import { History } from './entry-history.ts';
+import { History, keptBytesOf } from './entry-history.ts';
 import { limits } from './limits.ts';
 import type { LogMemory } from './log-memory.ts';
 import { type LogEntry, type Position, positionText, samePosition, start } from './position.ts';
@@ -83,6 +83,13 @@ export class Log {
   canForgetSoon({ sequence }: Position): boolean {
     const middle = (this.#history.base.sequence + this.applied.sequence) / 2;
     return sequence < middle && this.bytes > this.#memory.shardBytes / 2;
+  }
+
+  /** Whether the log can forget an entry after this position when it applies the pending ones. */
+  canForgetAtCommit({ sequence }: Position): boolean {
+    if (sequence >= this.applied.sequence) return false;
+    const added = this.#pending.reduce((sum, { content }) => sum + keptBytesOf(content.length), 0);
+    return this.#history.bytesAfter(sequence) + added > this.#memory.roomFor(this.bytes);
   }
 
   /**
