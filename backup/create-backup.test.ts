@@ -3,6 +3,7 @@ import { mkdtempDisposable, readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@r-db/client/rdb-client.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
 import type { ReadShardResponse } from '@r-db/proto/generated/rdb/v1/backup.ts';
@@ -10,6 +11,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { createBackup } from './create-backup.ts';
 import { FolderStore } from './folder-store.ts';
+import { retryMs } from './limits.ts';
 import { deleteOldBackups } from './retention.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 
@@ -71,6 +73,24 @@ describe('a backup', () => {
       expect(slots).to.deep.equal([[0, 8_191], ...(isReadBefore ? [[8_192, 16_383]] : upper)]);
     }
   });
+
+  it('reads a shard again after all others if the store was too slow for its writes', async () => {
+    const shards = new Map([0, 1].map((one) => [one, [one * 8_192, one * 8_192 + 8_191] as const]));
+    const store = new MemoryStore();
+    const write = store.write.bind(store);
+    store.write = async (name, content) => {
+      if (name.endsWith('shard-1')) await setTimeout(2 * retryMs);
+      await write(name, content);
+    };
+    const filesAtRead: number[] = [];
+    const client = clientOf(shards, (shard) => {
+      if (shard === 0 && filesAtRead.push(store.objects.size) === 1) {
+        throw new RdbError('OVERLOADED', 'clients write too fast', { reads: true });
+      }
+    });
+    await createBackup({ client, store, signal });
+    expect(filesAtRead).to.deep.equal([0, 1]);
+  }).timeout(20_000);
 
   it('deletes its files if the volume becomes full, and names the place', async () => {
     const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);

@@ -87,7 +87,10 @@ async function writeBackup(
   return { name, manifest };
 }
 
-/** Writes all shards whose slots are in no file yet, several at the same time. */
+/**
+ * Writes all shards whose slots are in no file yet, several at the same time. Shards whose writes were too fast
+ * follow one by one, so that each gets the whole bandwidth of the store and the whole log of its node.
+ */
 async function writeShards(
   options: BackupOptions,
   { backup, written }: { readonly backup: string; readonly written: ShardObject[] },
@@ -98,30 +101,39 @@ async function writeShards(
   const queue = shards.filter(({ firstSlot }) => !isWritten(firstSlot));
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
+  const busy: number[] = [];
+  const writeOne = async (shard: number, isAlone: boolean): Promise<void> => {
+    signal.throwIfAborted();
+    const object = await writeShardAgain({ ...options, signal }, { backup, shard, isAlone });
+    if (object === undefined) busy.push(shard);
+    else {
+      written.push(object);
+      options.onProgress?.(written.length, shards.length);
+    }
+  };
   const writeNext = async (): Promise<void> => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-      signal.throwIfAborted();
-      const place = { backup, shard: next.shard };
-      written.push(await writeShardAgain({ ...options, signal }, place));
-      options.onProgress?.(written.length, shards.length);
+      await writeOne(next.shard, false);
     }
   };
   const workers = Array.from({ length: shardsAtOnce }, writeNext);
   await Promise.all(workers.map((worker) => worker.catch((error) => failure.abort(error))));
   signal.throwIfAborted();
+  for (const shard of busy) await writeOne(shard, true);
 }
 
-/** Repeats the shard while its leader changes or clients write too fast. */
+/** Repeats the shard while its leader changes or clients write too fast. Undefined: it must be read alone. */
 async function writeShardAgain(
   options: BackupOptions,
-  place: { readonly backup: string; readonly shard: number },
-): Promise<ShardObject> {
+  place: { readonly backup: string; readonly shard: number; readonly isAlone: boolean },
+): Promise<ShardObject | undefined> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await writeShard(options, place);
     } catch (error) {
       options.signal.throwIfAborted();
       if (!(error instanceof RdbError) || !error.retryable || attempt === attemptsMax) throw error;
+      if (error.reason === 'OVERLOADED' && !place.isAlone) return undefined;
       await delay(Math.max(error.retryAfterMs ?? 0, retryMs * attempt), options.signal);
     }
   }

@@ -1,4 +1,5 @@
 /** Reads a shard from its leader while clients write, and loads it into another engine. */
+import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@r-db/client/rdb-client.ts';
 import type { Words } from '@r-db/client/redis/command-buffer.ts';
@@ -102,6 +103,26 @@ describe('a shard that is read by a backup', function () {
     reader[Symbol.dispose]();
     expect(await node.run('SET', 'after', 'x')).to.equal('+OK\r\n');
     expect(node.host.readCopy(0)).to.be.an('object');
+  });
+
+  it('sends the writes of a long pause in short parts', async () => {
+    const writeAll = async (round: number): Promise<void> => {
+      const value = `${round}`.repeat(4_000);
+      for (let key = 0; key < keys; key++) await node.run('SET', `key:${key}`, value);
+    };
+    await writeAll(0);
+    using reader = node.host.readCopy(0) as CopyReader;
+    const rounds = [1, 2];
+    const parts = await Array.fromAsync(
+      read(reader, async () => {
+        for (const round of rounds.splice(0)) await writeAll(round);
+      }),
+    );
+    const lengths = parts.map(({ entries, cut }) => Buffer.concat([...entries, cut]).length);
+    expect(Math.max(...lengths)).to.be.below(1.5 * 2 ** 20);
+    const shard = new LoadedShard();
+    await shard.load(decodeShard(encodeShard(Readable.from(parts))));
+    expect([...valuesOf(shard).values()]).to.deep.equal(Array(keys).fill('2'.repeat(4_000)));
   });
 
   it('can only be restored with the key of the backup', async () => {

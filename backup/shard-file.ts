@@ -31,7 +31,7 @@ export async function* encodeShard(
       yield* encodeFrame('format', Buffer.from(JSON.stringify({ ...format, hashSeed })));
     }
     for (const entry of entries) yield* encodeFrame('entry', entry);
-    yield* encodeFrame('cut', cut);
+    if (cut.length > 0) yield* encodeFrame('cut', cut);
   }
   yield* encodeFrame('end', new Uint8Array());
 }

@@ -49,8 +49,7 @@ async function readShard(
     if (typeof part === 'string') throw new CallError(interruption(shard, part));
     // Rights can change during a call.
     requireAllRights(context, call);
-    const entries = part.entries.map((entry) => Buffer.from(entry));
-    if (!(await writeMessage(call, { format, entries, cut: part.cut }))) return;
+    if (!(await writeMessage(call, { format, entries: [...part.entries], cut: part.cut }))) return;
     format = undefined;
   } while (!reader.isAtEnd);
   call.end();

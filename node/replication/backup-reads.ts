@@ -35,7 +35,11 @@ export class BackupReads {
         shard,
         slots: { first: first * slotsPerCell, last: end * slotsPerCell - 1 },
         setEntriesNeeded: (isNeeded) => runner.setEntriesNeeded(isNeeded),
-        readPart: (cursor, after) => (hasSplit() ? 'moved' : runner.readPart(cursor, after)),
+        readCut: (cursor) => (hasSplit() ? 'moved' : runner.readCut(cursor)),
+        readEntries: (range) =>
+          runner.core.serving.role === 'leader'
+            ? (runner.core.committedIn(range) ?? 'behind')
+            : 'moved',
       },
       pace,
       onClose: () => this.#copiesRead.delete(shard),

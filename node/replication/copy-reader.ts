@@ -3,23 +3,25 @@
  *
  * Each part of the data has its own moment, as in snapshots for followers. So the reader also returns
  * the entries that were committed between two parts. They come from the log in memory, which keeps
- * them as long as it can.
+ * them as long as it can. After a pause of the backup they can be many, so they get parts of their own.
  */
 
 import { type Incarnation, incarnation } from './core/identity.ts';
 import type { LogEntry, Position } from './core/position.ts';
+import type { LogRange } from './core/replica-log.ts';
 import { engineOf } from './core/session-codec.ts';
 import type { CutPace } from './cut-pace.ts';
+import { limits } from './limits.ts';
 
 export interface CopyPart {
   /** The content of the entries since the previous part, in their order. Apply them before `cut`. */
   readonly entries: readonly Uint8Array[];
+  /** Empty if more entries come before it. */
   readonly cut: Uint8Array;
 }
 
-/** The part that begins at a cursor of the engine. Cursor 0 in the result: it is the last one. */
-export interface CopyState {
-  readonly entries: readonly LogEntry[];
+/** The data that begins at a cursor of the engine. Cursor 0 in the result: it is the last cut. */
+export interface CopyCut {
   readonly cut: Uint8Array;
   readonly cursor: bigint;
   /** The last entry that the cut contains. */
@@ -27,10 +29,10 @@ export interface CopyState {
 }
 
 /**
- * Why a copy can't be read. `busy`: try again soon. `moved`: this node no longer leads the shard, or
+ * Why a copy can't be read. `moved`: this node no longer leads the shard, or
  * the shard has split. `behind`: the log no longer has all entries since the previous part.
  */
-export type Unreadable = 'busy' | 'moved' | 'behind';
+export type Unreadable = 'moved' | 'behind';
 
 /** The shard, as the reader sees it. */
 export interface ReadableCopy {
@@ -38,8 +40,9 @@ export interface ReadableCopy {
   /** The slots of the shard, inclusive. */
   readonly slots: { readonly first: number; readonly last: number };
   setEntriesNeeded(isNeeded: boolean): void;
-  /** `after`: the last entry of the previous part; undefined before the first part. */
-  readPart(cursor: bigint, after: Position | undefined): CopyState | Unreadable;
+  /** `busy`: try again soon. */
+  readCut(cursor: bigint): CopyCut | 'busy' | 'moved';
+  readEntries(range: LogRange): readonly LogEntry[] | Unreadable;
 }
 
 export interface CopyReaderOptions {
@@ -53,7 +56,10 @@ export class CopyReader implements Disposable {
   /** The name of this reader in the limits for snapshots. */
   readonly #name: Incarnation;
   #cursor = 0n;
+  /** The last entry that the returned parts contain. */
   #after: Position | undefined;
+  /** The next cut, until all entries before it were returned. */
+  #waiting: CopyCut | undefined;
   #heldBytes = 0;
   #isClosed = false;
 
@@ -74,30 +80,36 @@ export class CopyReader implements Disposable {
   }
 
   /** Returns the next part. Call it when the previous part was sent, and not after the last one. */
-  async next(): Promise<CopyPart | Exclude<Unreadable, 'busy'>> {
+  async next(): Promise<CopyPart | Unreadable> {
+    const taken = this.#waiting ?? (await this.#takeCut());
+    if (taken === 'moved') return taken;
+    const { cut, cursor, at } = taken;
+    const range = { after: this.#after ?? at, last: at.sequence };
+    const read = this.#options.copy.readEntries({ ...range, bytesMax: limits.backupEntriesBytes });
+    if (typeof read === 'string') return read;
+    const entries = read.map(({ content }) => engineOf(content));
+    const { epoch, sequence } = read.at(-1) ?? at;
+    this.#after = { epoch, sequence };
+    this.#waiting = sequence < at.sequence ? taken : undefined;
+    if (this.#waiting !== undefined) return { entries, cut: new Uint8Array() };
+    this.#cursor = cursor;
+    return { entries, cut };
+  }
+
+  #takeCut(): Promise<CopyCut | 'moved'> {
     this.#release();
     const { copy, pace } = this.#options;
-    return await new Promise((resolve) => {
+    return new Promise((resolve) => {
       pace.schedule({
         to: this.#name,
         takePart: () => {
-          if (this.#isClosed) {
-            resolve('moved');
-            return 0;
-          }
-          const state = copy.readPart(this.#cursor, this.#after);
-          if (state === 'busy') return undefined;
-          if (typeof state === 'string') {
-            resolve(state);
-            return 0;
-          }
-          const { entries, cut, cursor, at } = state;
-          this.#cursor = cursor;
-          this.#after = at;
-          this.#heldBytes = cut.length;
-          pace.hold(this.#name, cut.length);
-          resolve({ entries: entries.map(({ content }) => engineOf(content)), cut });
-          return cut.length;
+          const taken = this.#isClosed ? 'moved' : copy.readCut(this.#cursor);
+          if (taken === 'busy') return undefined;
+          resolve(taken);
+          if (taken === 'moved') return 0;
+          this.#heldBytes = taken.cut.length;
+          pace.hold(this.#name, this.#heldBytes);
+          return this.#heldBytes;
         },
       });
     });

@@ -119,6 +119,8 @@ export const limits = {
   loadCheckBytes: 32 * 1024,
   /** Size of one part of a snapshot. Larger: fewer round trips, but longer event-loop turns. */
   cutBytes: 256 * 1024,
+  /** Writes in one message of a backup, without the last entry. Smaller: backups keep up with fewer writes. */
+  backupEntriesBytes: 512 * 1024,
   /**
    * A copy from a volume gives no versions in this range, because clients can know lost versions. No
    * shard writes so often in the time that a power failure can lose.

@@ -11,7 +11,7 @@ import { messageOf } from '@r-db/leases/lease-store-error.ts';
 import { slotCount, slotsPerCell } from '@r-db/proto/limits.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import { ControlBlockPublisher } from './control-block-publisher.ts';
-import type { CopyState, Unreadable } from './copy-reader.ts';
+import type { CopyCut } from './copy-reader.ts';
 import type { Freshness } from './core/heartbeats.ts';
 import type { Incarnation } from './core/identity.ts';
 import type {
@@ -22,7 +22,6 @@ import type {
   Input,
   TotalLoss,
 } from './core/inputs-and-effects.ts';
-import type { Position } from './core/position.ts';
 import type { Sessions } from './core/session-table.ts';
 import { ShardCore } from './core/shard-core.ts';
 import type { NodeMemory } from './follower-memory.ts';
@@ -363,18 +362,16 @@ export class ShardRunner {
   }
 
   /** See `ReadableCopy`. Like a cut for another replica, a part shows the state between two inputs. */
-  readPart(cursor: bigint, after: Position | undefined): CopyState | Unreadable {
+  readCut(cursor: bigint): CopyCut | 'busy' | 'moved' {
     const { core } = this;
     if (this.#closed) return 'moved';
     if (this.#running || this.#isExecuting || this.#inputs.length > 0) return 'busy';
     if (core.serving.role !== 'leader') return 'moved';
     // The engine still commits alone. The core ends this as soon as it can.
     if (core.serving.alone) return 'busy';
-    const entries = after === undefined ? [] : core.committedAfter(after);
-    if (entries === undefined) return 'behind';
     const { engine } = this.#options;
     const { cut, cursor: next } = engine.takeCut(this.shard, cursor, limits.cutBytes);
-    return { entries, cut, cursor: next, at: core.positions.applied };
+    return { cut, cursor: next, at: core.positions.applied };
   }
 
   #releaseCut(to: Incarnation): void {

@@ -19,6 +19,13 @@ export interface LogPart {
   readonly entries: readonly LogEntry[];
 }
 
+/** The entries up to the sequence `last`. The range ends earlier with the entry that reaches `bytesMax`. */
+export interface LogRange {
+  readonly after: Position;
+  readonly last: number;
+  readonly bytesMax: number;
+}
+
 export class Log {
   readonly #memory: LogMemory;
   #history = new History(start);
@@ -100,22 +107,24 @@ export class Log {
     const last = this.last.sequence;
     // The normal case.
     if (position.sequence + 1 === last) return [this.#entry(last)];
+    return this.#collect({ after: position, last, bytesMax: limits.messageBytesMax });
+  }
+
+  /** Returns the first entries of a range that is applied. Undefined: the log no longer has them. */
+  appliedIn(range: LogRange): readonly LogEntry[] | undefined {
+    const isKept = range.last <= this.applied.sequence && this.hasEntriesAfter(range.after);
+    return isKept ? this.#collect(range) : undefined;
+  }
+
+  #collect({ after, last, bytesMax }: LogRange): readonly LogEntry[] {
     const entries: LogEntry[] = [];
     let bytes = 0;
-    for (let at = position.sequence + 1; at <= last && bytes < limits.messageBytesMax; at++) {
+    for (let at = after.sequence + 1; at <= last && bytes < bytesMax; at++) {
       const entry = this.#entry(at);
       bytes += entry.content.length;
       entries.push(entry);
     }
     return entries;
-  }
-
-  /** Returns the applied entries after a position. Undefined: the log no longer has all of them. */
-  appliedAfter(position: Position): readonly LogEntry[] | undefined {
-    const { applied } = this;
-    if (position.sequence > applied.sequence || !this.hasEntriesAfter(position)) return undefined;
-    const count = applied.sequence - position.sequence;
-    return Array.from({ length: count }, (_, index) => this.#entry(position.sequence + 1 + index));
   }
 
   /** Explains why a leader's entries contradict the applied ones; undefined if they don't. */

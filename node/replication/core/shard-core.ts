@@ -136,7 +136,7 @@ import { preparation } from './planned-shard.ts';
 import type { LogEntry, Position } from './position.ts';
 import { excuseSilence, type Stall } from './processor-stalls.ts';
 import { givePromise } from './promises.ts';
-import { Log } from './replica-log.ts';
+import { Log, type LogRange } from './replica-log.ts';
 import type { LedShard } from './replica-messages.ts';
 import { type KnownReplica, knownReplicas } from './replica-statistics.ts';
 import { Backoff } from './request-backoff.ts';
@@ -330,9 +330,9 @@ export class ShardCore {
     return this.#state.log.pending;
   }
 
-  /** Returns the committed entries after a position. Undefined: some are no longer kept. */
-  committedAfter(position: Position): readonly LogEntry[] | undefined {
-    return this.#state.log.appliedAfter(position);
+  /** Returns committed entries. Undefined: some are no longer kept. */
+  committedIn(range: LogRange): readonly LogEntry[] | undefined {
+    return this.#state.log.appliedIn(range);
   }
 
   /** The last applied entry and the last entry of the log. The next batch starts after `last`. */
