@@ -18,7 +18,7 @@ function beginWrite(write: string): Harness {
     run(writer, command.split(' '), nowMs);
   }
   engine.setReplicated(0, true);
-  run(writer, write.split(' '), nowMs + 10);
+  for (const command of write.split('; ')) run(writer, command.split(' '), nowMs + 10);
   engine.seal(0);
   return { ...writer, connection: engine.openConnection() };
 }
@@ -31,6 +31,11 @@ describe('a key that is being renewed', () => {
     ['SET k 1 XX', 'TYPE k', '+string\r\n'],
     ['EXPIRE s 60', 'SCARD s', ':1\r\n'],
     ['HPERSIST h FIELDS 1 f', 'HGET h f', '$1\r\n1\r\n'],
+    ['MULTI; DEL k; SET k 1; EXEC', 'GET k', '$1\r\n1\r\n'],
+    ['MULTI; SREM s a; SADD s b; EXEC', 'SCARD s', ':1\r\n'],
+    ['MULTI; DEL h; HSET h f 1; EXEC', 'HGET h f', '$1\r\n1\r\n'],
+    ['MULTI; HDEL h f g; HSET h f 1; EXEC', 'HGET h f', '$1\r\n1\r\n'],
+    ['HSET {h}2 f 1; RENAME {h}2 h', 'HGET h f', '$1\r\n1\r\n'],
   ] as const) {
     it(`is never missing for ${read} during ${write}`, () => {
       const reader = beginWrite(write);

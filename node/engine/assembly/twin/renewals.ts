@@ -1,12 +1,15 @@
 /**
  * A write can renew a key just before its expiry, and commit after it. Readers would miss the key meanwhile, and
  * find it again later. So their time stops before the first such expiry of a batch, until that batch ends.
+ * A removal counts, too, because its transaction can create the key again.
  */
 import { RENEWAL_MS_MAX } from '../generated/constants';
 import { Thread } from '../arena-layout';
+import { isExpiringHead } from '../collections/expire-pages';
+import { storedValue } from '../collections/page-records';
 import { holdsMutex } from './lock';
 import { expires, expiryOf } from './record';
-import { isInternalRecord } from './record-type';
+import { isInternalRecord, isLarge } from './record-type';
 import { addressOfShard, Shard } from './shard';
 
 // @ts-ignore: decorator
@@ -19,15 +22,28 @@ function renewedExpiryAt(shard: Shard): usize {
 // @ts-ignore: decorator
 @inline
 export function noteRenewal(thread: Thread, shard: Shard, before: usize, after: usize): void {
-  if (before != 0 && after != 0 && expires(before) && !thread.isSweeping) noteReplacedExpiry(thread, shard, before, after);
+  if (before != 0 && !thread.isSweeping) {
+    if (expires(before)) noteReplacedExpiry(thread, shard, before, after);
+    if (isLarge(before)) noteReplacedHead(thread, shard, before, after);
+  }
+}
+
+/** The pages of a replaced hash are removed later, and its head doesn't show when their fields expire. */
+function noteReplacedHead(thread: Thread, shard: Shard, before: usize, after: usize): void {
+  if (!isExpiringHead(before)) return;
+  const hasSamePages = after != 0 && isLarge(after) && load<u64>(storedValue(after)) == load<u64>(storedValue(before));
+  if (!hasSamePages) noteExpiry(shard, thread.nowMs + 1);
 }
 
 function noteReplacedExpiry(thread: Thread, shard: Shard, before: usize, after: usize): void {
   let expiryMs = expiryOf(before);
   // A page only shows the expiry of its first field, and the write can have renewed any other one.
   if (isInternalRecord(before)) expiryMs = max(expiryMs, thread.nowMs + 1);
-  else if (expires(after) && expiryOf(after) <= expiryMs) return;
-  if (expiryMs <= thread.nowMs || expiryMs > thread.nowMs + RENEWAL_MS_MAX) return;
+  else if (after != 0 && expires(after) && expiryOf(after) <= expiryMs) return;
+  if (expiryMs > thread.nowMs && expiryMs <= thread.nowMs + RENEWAL_MS_MAX) noteExpiry(shard, expiryMs);
+}
+
+function noteExpiry(shard: Shard, expiryMs: i64): void {
   const firstMs = shard.renewedExpiryMs;
   if (firstMs == 0 || expiryMs < firstMs) atomic.store<i64>(renewedExpiryAt(shard), expiryMs);
 }
