@@ -104,7 +104,10 @@ export class AnyRunner extends CommandRunner implements Replier {
           continue;
         }
       }
+      // Scripts without keys run here, and can publish.
+      context.pubsub.remote.beginCounting();
       commands += super.run(base + at, limit - at, nowMs, monotonicMs, atOnce);
+      context.pubsub.remote.endCounting();
       at += this.consumed;
       if (this.consumed === 0) this.part = part;
       // If the time for clients is over, the engine has not run, and still has the part from before.

@@ -36,6 +36,8 @@ describe('PUBLISH in scripts and transactions', () => {
         await awaitCount(client, 2, publish);
         expect(await publishInScript(direct, publish)).to.equal(1);
         await client.expect([publish, channel, 'x'], ':2\r\n');
+        const withoutKeys = `return redis.call('${publish}', ARGV[1], 'x')`;
+        await client.expect(['EVAL', withoutKeys, '0', channel], ':2\r\n');
         await runCommand(forwarded, 'MULTI');
         await runCommand(forwarded, publish, channel, 'x');
         expect(await runCommand(forwarded, 'EXEC')).to.deep.equal([2]);
