@@ -22,6 +22,9 @@ describe('SENTINEL', () => {
         string
       >;
       expect(master.get('name')).to.equal('anything');
+      expect(await ask('PRIMARY', 'anything')).to.deep.equal(master);
+      expect(await ask('PRIMARIES')).to.deep.equal(masters);
+      expect(await ask('GET-PRIMARY-ADDR-BY-NAME', 'anything')).to.deep.equal(address);
       for (const one of [master, ...masters, ...replicas]) {
         expect([one.get('ip'), one.get('port')]).to.deep.equal([host, port]);
       }

@@ -138,4 +138,8 @@ function writeFields(reply: Reply, fields: Readonly<Record<string, string>>): vo
 export const sentinel = container('SENTINEL', [
   ...[checkQuorum, getAddress, master, masters],
   ...[replicas('REPLICAS'), replicas('SLAVES'), sentinels],
+  // Valkey's names of the same subcommands.
+  { ...getAddress, name: 'GET-PRIMARY-ADDR-BY-NAME' },
+  { ...master, name: 'PRIMARY' },
+  { ...masters, name: 'PRIMARIES' },
 ]);

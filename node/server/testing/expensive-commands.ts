@@ -361,11 +361,16 @@ export const expensiveCommands: Readonly<Record<string, (() => Buffer) | readonl
   MOVE: pipeline(5000, (key) => ['MOVE', key, '1']),
   SWAPDB: pipeline(5000, () => ['SWAPDB', '0', '1']),
   ...Object.fromEntries(
-    ['GET-MASTER-ADDR-BY-NAME', 'MASTER', 'REPLICAS', 'SLAVES', 'SENTINELS', 'CKQUORUM'].map(
-      (name) => [`SENTINEL ${name}`, pipeline(1000, () => ['SENTINEL', name, 'n'.repeat(1000)])],
-    ),
+    [
+      ...['GET-MASTER-ADDR-BY-NAME', 'GET-PRIMARY-ADDR-BY-NAME', 'MASTER', 'PRIMARY'],
+      ...['REPLICAS', 'SLAVES', 'SENTINELS', 'CKQUORUM'],
+    ].map((name) => [
+      `SENTINEL ${name}`,
+      pipeline(1000, () => ['SENTINEL', name, 'n'.repeat(1000)]),
+    ]),
   ),
   'SENTINEL MASTERS': pipeline(1000, () => ['SENTINEL', 'MASTERS']),
+  'SENTINEL PRIMARIES': pipeline(1000, () => ['SENTINEL', 'PRIMARIES']),
   READONLY: pipeline(5000, () => ['READONLY']),
   READWRITE: pipeline(5000, () => ['READWRITE']),
   ASKING: pipeline(5000, () => ['ASKING']),
