@@ -7,8 +7,10 @@ import { Cluster } from './simulated-cluster.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 interface Load {
-  /** The time of a message from or to the follower. Others need 1 ms. */
+  /** The time of a message from or to the follower. */
   readonly delayMs: number;
+  /** The time of other messages. The default is 1 ms. */
+  readonly otherDelayMs?: number;
   readonly valueBytes: number;
   readonly logBytesMax: number;
   /** The default is 3. */
@@ -16,7 +18,8 @@ interface Load {
 }
 
 /** Writes one value in each millisecond, and restarts a follower. */
-async function restartFollower({ delayMs, valueBytes, logBytesMax, nodes = 3 }: Load) {
+async function restartFollower(load: Load) {
+  const { delayMs, otherDelayMs = 1, valueBytes, logBytesMax, nodes = 3 } = load;
   const clock = new VirtualClock();
   const cluster = new Cluster(
     { clock, random: seededRandom(1), broken: undefined, note: () => {} },
@@ -32,7 +35,8 @@ async function restartFollower({ delayMs, valueBytes, logBytesMax, nodes = 3 }: 
   const follower = processes.findLast((one) => one !== leader);
   if (leader === undefined || follower === undefined) throw new Error('the shard has no leader');
   const setDelay = (ms: number): void => {
-    cluster.network.delayMs = (from, to) => ([from, to].includes(follower.node) ? ms : 1);
+    cluster.network.delayMs = (from, to) =>
+      [from, to].includes(follower.node) ? ms : otherDelayMs;
   };
   setDelay(delayMs);
   const waitsMs: number[] = [];
@@ -95,6 +99,13 @@ describe('a slow follower of a steadily written shard', function () {
     it(`joins although one batch fills the log, with ${nodes} copies`, async () => {
       const load = { nodes, delayMs: 5, valueBytes: 16_000, logBytesMax: 2 ** 15 };
       expect(await (await restartFollower(load)).joinsWithin(3_000)).to.equal(true);
+    });
+  }
+
+  for (const delayMs of [80, 100, 130]) {
+    it(`joins with a round trip of ${2 * delayMs} ms if the members are slow, too`, async () => {
+      const load = { delayMs, otherDelayMs: 70, valueBytes: 1, logBytesMax: 2 ** 22 };
+      expect(await (await restartFollower(load)).joinsWithin(8_000)).to.equal(true);
     });
   }
 

@@ -25,8 +25,7 @@ export function delayCommit(state: State, leadership: Leadership): boolean {
   const { nowMs } = state;
   const { targets } = leadership;
   if (targets.some((target) => fallsBehind(state, target))) {
-    const promises = state.isShuttingDown ? limits.shutdownPacePromises : limits.pacePromises;
-    leadership.commitDueMs ??= nowMs + promiseMs(state) * promises;
+    leadership.commitDueMs ??= nowMs + longestWaitMs(state);
     if (nowMs < leadership.commitDueMs) return true;
   }
   for (const target of targets) {
@@ -69,4 +68,14 @@ function pacedPosition(state: State, { to, progress }: Target): Position | undef
 
 /** Such a member would slow down all writes. */
 const isTooSlow = (state: State, { roundTripMs, unpacedUntilMs }: Progress): boolean =>
-  state.nowMs < unpacedUntilMs || 2 * roundTripMs > promiseMs(state) * limits.pacePromises;
+  state.nowMs < unpacedUntilMs || 2 * roundTripMs > longestWaitMs(state);
+
+/** Slow disks, links or processors also delay the members. A replica like them must still be able to join. */
+function longestWaitMs(state: State): number {
+  if (state.isShuttingDown) return promiseMs(state) * limits.shutdownPacePromises;
+  let waitMs = promiseMs(state) * limits.pacePromises;
+  for (const { progress } of state.leadership?.targets ?? []) {
+    if (progress.isMember) waitMs = Math.max(waitMs, progress.roundTripMs * limits.paceRoundTrips);
+  }
+  return Math.min(waitMs, promiseMs(state));
+}

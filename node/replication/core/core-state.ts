@@ -151,7 +151,8 @@ export interface Progress {
   /** The next entries start after this position; undefined: start with the first pending entry. */
   sendAfter: Position | undefined;
   sentTo: number;
-  /** When the leader last sent new entries to it. */
+  /** The last sequence of the message whose round trip is being measured, and when it was sent. */
+  timedTo: number | undefined;
   sentAtMs: number;
   /** How long its last acknowledgement of new entries took. */
   roundTripMs: number;

@@ -122,7 +122,9 @@ export const limits = {
    * its round trips. Longer: writes pause longer if that replica stalls.
    */
   pacePromises: 0.25,
-  /** The same during a shutdown. Shorter: writes outrun the copy on a slow link, and the shard can be lost. */
+  /** It waits for this many round trips of the slowest member if that is longer, but for one promise at most. */
+  paceRoundTrips: 4,
+  /** The wait during a shutdown, in promises. Shorter: writes outrun the copy on a slow link, and the shard can be lost. */
   shutdownPacePromises: 2,
   /** Promises without such waits after one was in vain. Fewer: a very slow replica delays more writes. */
   unpacedPromises: 5,

@@ -105,8 +105,10 @@ function updateProgress(state: State, progress: Progress, body: Acknowledgement)
   const { log, nowMs } = state;
   progress.lastMessageAtMs = nowMs;
   progress.resends = 0;
-  const isNew = body.held.sequence > (progress.sendAfter?.sequence ?? -1);
-  if (isNew) progress.roundTripMs = nowMs - progress.sentAtMs;
+  if (progress.timedTo !== undefined && body.held.sequence >= progress.timedTo) {
+    progress.roundTripMs = nowMs - progress.sentAtMs;
+    progress.timedTo = undefined;
+  }
   if (body.snapshot !== undefined) progress.appliedInSnapshot = body.applied.sequence;
   if (body.problem === 'out-of-memory') {
     // A member without memory stays in the set, and the batch in flight waits for it. To remove it
@@ -271,7 +273,7 @@ export function replicateEntries(state: State): void {
       sendSnapshot(state, { to, progress, leadership, member: mayBeHolder(state, to) });
     }
     if (!reached || (nowMs < progress.resendAtMs && !hasUnsentEntries(state, progress))) continue;
-    if (hasUnsentEntries(state, progress)) progress.sentAtMs = nowMs;
+    if (hasUnsentEntries(state, progress)) progress.timedTo = undefined;
     progress.resendAtMs = nextResendAtMs(state, progress);
     before = sendEntries(state, leadership, { to, progress, before });
   }
@@ -309,7 +311,13 @@ function sendEntries(
     before !== undefined && samePosition(before.previous, previous)
       ? before
       : ({ kind: 'entries', previous, entries: log.entriesAfter(previous), committed } as const);
-  progress.sentTo = previous.sequence + body.entries.length;
+  const sentTo = previous.sequence + body.entries.length;
+  // A repeated message can have new entries, too. One message at a time measures the round trip.
+  if (progress.timedTo === undefined && sentTo > progress.sentTo) {
+    progress.timedTo = sentTo;
+    progress.sentAtMs = state.nowMs;
+  }
+  progress.sentTo = sentTo;
   progress.commitIndexSent = committed;
   send(state, to, leadership, body);
   return body;
@@ -383,6 +391,7 @@ function chooseTargets(state: State, leadership: Leadership): Set<Incarnation> {
       commitIndexSent: 0,
       sendAfter: undefined,
       sentTo: -1,
+      timedTo: undefined,
       sentAtMs: nowMs,
       roundTripMs: 0,
       resendAtMs: nowMs,
