@@ -191,7 +191,7 @@ export class CommandGuard {
     const commandsMax = client.user.isLoggedIn ? accessLimits.stepCommandsMax : 1;
     for (let left = commandsMax; at < bytes.length && left > 0; ) {
       left -= bytes[at] === star ? 1 : accessLimits.inlineCommandCost;
-      const end = readCommand(bytes, at);
+      const end = readCommand(bytes, at, client.user);
       if (end === at || findProblem(client) !== undefined || isListenersPing(client)) break;
       if (this.#isPaused()) break;
       at = end;
@@ -216,7 +216,7 @@ export class CommandGuard {
   /** Lets the next command wait if it is permitted, but paused. */
   #waitsForPause(bytes: Uint8Array, start: number): boolean {
     const { client, context, owner } = this.#options;
-    const isWhole = client.isPaused && readCommand(bytes, start) > start;
+    const isWhole = client.isPaused && readCommand(bytes, start, client.user) > start;
     if (!isWhole || findProblem(client) !== undefined || !this.#isPaused()) return false;
     const runner = this.#runner;
     runner.blocked = 'waiting';
@@ -246,7 +246,7 @@ export class CommandGuard {
    */
   #refuse(bytes: Uint8Array, start: number): number {
     const { client, context, owner } = this.#options;
-    const end = readCommand(bytes, start);
+    const end = readCommand(bytes, start, client.user);
     if (end > start) {
       const problem = findProblem(client);
       if (problem === undefined && isListenersPing(client)) {
@@ -300,7 +300,7 @@ function repeatReads(
  * Reads the command at `start` into the reader, and returns its end. Returns `start` if there is no
  * whole command; `reader.needed` then has the reason.
  */
-function readCommand(bytes: Uint8Array, start: number): number {
+function readCommand(bytes: Uint8Array, start: number, user?: User): number {
   if (bytes[start] === star) return reader.read(bytes, start, bytes.length) ? reader.end : start;
   reader.part = undefined;
   const limit = Math.min(bytes.length, start + engineLimits.lineBytesMax);
@@ -310,7 +310,10 @@ function readCommand(bytes: Uint8Array, start: number): number {
     return start;
   }
   const line = Buffer.from(bytes.subarray(start, end)).toString('latin1');
-  const words = splitInline(line);
+  const words = splitInline(
+    line,
+    user?.isLoggedIn === false ? accessLimits.strangerWordsMax : undefined,
+  );
   // An empty line has no effect, so it is checked like a command that everybody may run.
   const command = words && encodeCommand(words.length === 0 ? ['QUIT'] : words);
   const isRead = command !== undefined && reader.read(command, 0, command.length);

@@ -13,13 +13,14 @@ const plain = /[^\0\t\n\v\f\r "']*/y;
 const double = /"((?:\\.|[^"\\])*)"/sy;
 const single = /'((?:\\'|\\(?!')|[^'\\])*)'/y;
 
-/** Returns the words; undefined if the quotes are unbalanced. All texts have one character per byte. */
-export function splitInline(line: string): readonly string[] | undefined {
+/** Returns the words; undefined if the quotes are unbalanced, or if there are too many words. All texts have one character per byte. */
+export function splitInline(line: string, wordsMax = line.length): readonly string[] | undefined {
   const words: string[] = [];
   let at = 0;
   for (;;) {
     at = skipPattern(blank, line, at);
     if (at >= line.length) return words;
+    if (words.length === wordsMax) return undefined;
     let word = line.slice(at, skipPattern(plain, line, at));
     at += word.length;
     const quote = line[at];

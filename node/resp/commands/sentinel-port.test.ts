@@ -86,6 +86,14 @@ for (const table of [users, openToAll]) {
     );
 
     it(
+      'does not read all words of a long inline command',
+      withClients(async (sentinel) => {
+        sentinel.socket.write(`GET${' a'.repeat(7_000)}\r\n`);
+        await sentinel.expect(['PING'], '-ERR Protocol error: invalid request\r\n');
+      }),
+    );
+
+    it(
       'bounds the subscriptions of a connection',
       withClients(async (sentinel) => {
         const error = '-ERR a connection to Sentinel may have 16 subscriptions of 32 bytes\r\n';
