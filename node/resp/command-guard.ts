@@ -310,10 +310,7 @@ function readCommand(bytes: Uint8Array, start: number, user?: User): number {
     return start;
   }
   const line = Buffer.from(bytes.subarray(start, end)).toString('latin1');
-  const words = splitInline(
-    line,
-    user?.isLoggedIn === false ? accessLimits.strangerWordsMax : undefined,
-  );
+  const words = splitInline(line, user);
   // An empty line has no effect, so it is checked like a command that everybody may run.
   const command = words && encodeCommand(words.length === 0 ? ['QUIT'] : words);
   const isRead = command !== undefined && reader.read(command, 0, command.length);

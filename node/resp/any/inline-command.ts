@@ -2,6 +2,8 @@
  * Reads an inline command, a line of words as a person types it. The rules are those of Redis and of
  * the engine (`engine/assembly/resp/inline.ts`).
  */
+import { accessLimits } from '../../access/limits.ts';
+import type { User } from '../../access/user.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { encodeCommand } from './encode-command.ts';
 
@@ -13,8 +15,12 @@ const plain = /[^\0\t\n\v\f\r "']*/y;
 const double = /"((?:\\.|[^"\\])*)"/sy;
 const single = /'((?:\\'|\\(?!')|[^'\\])*)'/y;
 
-/** Returns the words; undefined if the quotes are unbalanced, or if there are too many words. All texts have one character per byte. */
-export function splitInline(line: string, wordsMax = line.length): readonly string[] | undefined {
+/**
+ * Returns the words; undefined if the quotes are unbalanced, or if a sender without a login has too many words.
+ * All texts have one character per byte.
+ */
+export function splitInline(line: string, sender?: User): readonly string[] | undefined {
+  const wordsMax = sender?.isLoggedIn === false ? accessLimits.strangerWordsMax : line.length;
   const words: string[] = [];
   let at = 0;
   for (;;) {
@@ -57,8 +63,13 @@ function unescapeText(text: string): string {
 const star = 0x2a;
 
 /** Returns the command in a range of bytes as an array of bulk strings if it is an inline command. */
-export function readInline(bytes: Uint8Array, start: number, end: number): Buffer | undefined {
+export function readInline(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  sender?: User,
+): Buffer | undefined {
   if (bytes[start] === star || end - 1 - start > engineLimits.lineBytesMax) return undefined;
-  const words = splitInline(Buffer.from(bytes.subarray(start, end)).toString('latin1'));
+  const words = splitInline(Buffer.from(bytes.subarray(start, end)).toString('latin1'), sender);
   return words === undefined || words.length === 0 ? undefined : encodeCommand(words);
 }

@@ -16,7 +16,7 @@ export interface ShownCommand {
 }
 
 export interface LineOptions {
-  readonly client: Pick<Client, 'address' | 'database'>;
+  readonly client: Pick<Client, 'address' | 'database' | 'user'>;
   /** Milliseconds since the Unix epoch. */
   readonly nowMs: number;
   readonly monotonicMs: number;
@@ -39,7 +39,7 @@ export function describeCommands(
   let { database } = client;
   let length = 0;
   for (let at = start; at < bytes.length && length < serverLimits.monitoredBytes; ) {
-    const end = readCommand(bytes, at);
+    const end = readCommand(bytes, at, client.user);
     if (end === at) break;
     const words = shownWords();
     // As in Redis, the line shows the database that the command has chosen.
@@ -53,11 +53,11 @@ export function describeCommands(
 }
 
 /** Reads the command at `start`, and returns its end. Returns `start` if it is incomplete or invalid. */
-function readCommand(bytes: Uint8Array, start: number): number {
+function readCommand(bytes: Uint8Array, start: number, user: Client['user']): number {
   if (bytes[start] === star) return reader.read(bytes, start, bytes.length) ? reader.end : start;
   const limit = Math.min(bytes.length, start + engineLimits.lineBytesMax);
   const end = bytes.subarray(start, limit).indexOf(lineFeed) + 1 + start;
-  const command = end === start ? undefined : readInline(bytes, start, end);
+  const command = end === start ? undefined : readInline(bytes, start, end, user);
   return command !== undefined && reader.read(command, 0, command.length) ? end : start;
 }
 
