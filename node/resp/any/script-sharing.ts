@@ -6,7 +6,7 @@
 import { type Incarnation, nodeOf } from '../../replication/core/identity.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { ScriptCache } from '../../scripts/script-cache.ts';
-import { encodeCommand } from './encode-command.ts';
+import { callNode } from './call-node.ts';
 import type { RequestRouter } from './request-router.ts';
 
 export interface ScriptSharingOptions {
@@ -75,15 +75,6 @@ export class ScriptSharing {
 
   #ask(node: Incarnation, words: readonly (string | Uint8Array)[]): Promise<Uint8Array> {
     const { router } = this.#options;
-    return new Promise((resolve) => {
-      router.send({
-        ...{ node: nodeOf(node), firstSlot: 0, lastSlot: 0, protocol: 2, database: 0, count: 1 },
-        ...{ writes: false, isGone: false, commands: encodeCommand(['SCRIPT', ...words]) },
-        onReplies: (replies) => {
-          router.release(replies.length);
-          resolve(replies);
-        },
-      });
-    });
+    return callNode({ router, node: nodeOf(node) }, ['SCRIPT', ...words]);
   }
 }

@@ -1,7 +1,7 @@
 /** Lets all nodes know the latest change of `notify-keyspace-events`. Only the thread with the port `any` does this. */
 import { type Incarnation, nodeOf } from '../../replication/core/identity.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { encodeCommand } from '../any/encode-command.ts';
+import { callNode } from '../any/call-node.ts';
 import type { RequestRouter } from '../any/request-router.ts';
 import {
   type EventTypesChange,
@@ -79,16 +79,7 @@ export class EventTypesSharing {
   /** Undefined: the node doesn't answer, or has an older build. */
   async #send(node: Incarnation, change: string): Promise<EventTypesChange | undefined> {
     const { router } = this.#options;
-    const reply = await new Promise<Uint8Array>((resolve) => {
-      router.send({
-        ...{ node: nodeOf(node), firstSlot: 0, lastSlot: 0, protocol: 2, database: 0, count: 1 },
-        ...{ writes: false, isGone: false, commands: encodeCommand(['EVENTTYPES', change]) },
-        onReplies: (replies) => {
-          router.release(replies.length);
-          resolve(replies);
-        },
-      });
-    });
+    const reply = await callNode({ router, node: nodeOf(node) }, ['EVENTTYPES', change]);
     return parseChange(Buffer.from(reply).toString('latin1').split('\r\n')[1] ?? '');
   }
 }

@@ -6,7 +6,7 @@ import { nodeOf } from '../../replication/core/identity.ts';
 import type { RequestConnection } from '../../replication/peers/forwarded-messages.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { encodeCommand } from '../any/encode-command.ts';
+import { callNode } from '../any/call-node.ts';
 import type { RequestRouter } from '../any/request-router.ts';
 import { reportLimits } from './limits.ts';
 import type { NodeInterest } from './node-interest.ts';
@@ -94,18 +94,9 @@ export class SubscriberSharing {
   async #sendSlice(to: RequestConnection, words: readonly string[]): Promise<boolean> {
     if (to.closed) return false;
     const { router } = this.#options;
-    const reply = await new Promise<Uint8Array>((onReplies) => {
-      router.send({
-        ...{ node: nodeOf(to.peer), firstSlot: 0, lastSlot: 0, protocol: 2, database: 0 },
-        ...{ count: 1, writes: false, onReplies },
-        commands: encodeCommand([subscriberCountsCommand.name, ...words]),
-        // The router must not repeat the slice on the next connection.
-        get isGone() {
-          return to.closed;
-        },
-      });
-    });
-    router.release(reply.length);
+    // The router must not repeat the slice on the next connection.
+    const called = { router, node: nodeOf(to.peer), isGone: () => to.closed };
+    const reply = await callNode(called, [subscriberCountsCommand.name, ...words]);
     return Buffer.from(reply).toString('latin1') === '+OK\r\n';
   }
 }

@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ChangedKeyList } from '../../engine/changed-keys.ts';
 import { serverLimits } from '../../runtime/limits.ts';
-import { encodeCommand } from '../any/encode-command.ts';
+import { callNode } from '../any/call-node.ts';
 import type { RequestRouter } from '../any/request-router.ts';
 import { unpackList } from './changed-keys-command.ts';
 
@@ -68,19 +68,6 @@ export class OtherNodes {
 
   #ask(node: string, words: readonly string[]): Promise<Uint8Array> {
     const { router } = this.#options;
-    const isGone = (): boolean => !this.#isOpen;
-    return new Promise((resolve) => {
-      router.send({
-        ...{ node, firstSlot: 0, lastSlot: 0, protocol: 2, database: 0, count: 1, writes: false },
-        commands: encodeCommand(words),
-        get isGone() {
-          return isGone();
-        },
-        onReplies: (replies) => {
-          router.release(replies.length);
-          resolve(replies);
-        },
-      });
-    });
+    return callNode({ router, node, isGone: () => !this.#isOpen }, words);
   }
 }
