@@ -4,6 +4,7 @@ import { describe, it } from 'mocha';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { ImportReport } from './import-report.ts';
 import { StreamWriter } from './stream-writer.ts';
+import { fakeCluster } from './testing/fake-cluster.ts';
 
 /**
  * Applies batches, in which commas separate the commands. Their positions count from 1.
@@ -13,15 +14,10 @@ async function applyBatches(...batches: readonly string[]) {
   const sent: string[] = [];
   let [offset, questions, questionsPeak] = [0, 0, 0];
   const stream = new StreamWriter({
-    cluster: {
-      isFull: false,
-      room: async () => undefined,
-      settled: async () => undefined,
-      send: (words, onReply) => {
-        sent.push(words.join(' '));
-        onReply('OK');
-      },
-    },
+    cluster: fakeCluster((words, onReply) => {
+      sent.push(words.join(' '));
+      onReply('OK');
+    }),
     source: {
       callWords: async (words) => {
         if (words[0] !== 'COMMAND') return ['OK', null, -2, 'master_repl_offset:4'];

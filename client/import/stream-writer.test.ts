@@ -4,6 +4,7 @@ import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { ImportReport, wrongDatabase } from './import-report.ts';
 import { StreamWriter, type StreamWriterOptions } from './stream-writer.ts';
+import { fakeCluster } from './testing/fake-cluster.ts';
 
 /** The string "copied" as a reply of DUMP: type, length, text, and a footer. */
 const dumped = Buffer.from(`\0\x06copied\x0b\0${'\0'.repeat(8)}`, 'latin1');
@@ -21,21 +22,16 @@ describe('commands of a live source', () => {
     const sent: string[] = [];
     let isLate = false;
     const stream = new StreamWriter({
-      cluster: {
-        isFull: false,
-        room: async () => undefined,
-        settled: async () => undefined,
-        send: (words, onReply) => {
-          if (words[0] === 'PTTL') return onReply(isLate ? 5 : 3_600_000);
-          sent.push(
-            words
-              .map(String)
-              .join(' ')
-              .replace(/\d{13}/, 'TIME'),
-          );
-          onReply('OK');
-        },
-      },
+      cluster: fakeCluster((words, onReply) => {
+        if (words[0] === 'PTTL') return onReply(isLate ? 5 : 3_600_000);
+        sent.push(
+          words
+            .map(String)
+            .join(' ')
+            .replace(/\d{13}/, 'TIME'),
+        );
+        onReply('OK');
+      }),
       source: {
         callWords: async (words): Promise<Reply> => {
           if (words[0] === 'COMMAND') return [Buffer.from(String(words[3]))];
@@ -70,12 +66,7 @@ describe('commands of a live source', () => {
   });
 
   it('report an unknown outcome as such', async () => {
-    const cluster: StreamWriterOptions['cluster'] = {
-      isFull: false,
-      room: async () => undefined,
-      settled: async () => undefined,
-      send: (_, onReply) => onReply(new ReplyError('UNKNOWN no leader')),
-    };
+    const cluster = fakeCluster((_, onReply) => onReply(new ReplyError('UNKNOWN no leader')));
     const failure = await apply(0, [[100, 'SET a 1']], { cluster }).catch(({ reason }) => reason);
     expect(failure).to.equal('OUTCOME_UNKNOWN');
   });
