@@ -82,7 +82,7 @@ export const shardMetrics: readonly MetricDefinition[] = [
   },
   threadGauge('diskFailing', {
     name: 'rdb_disk_failing',
-    help: '1 while the disk of the data directory is full, hangs or is too slow. Other nodes then lead the shards of this node, if they have copies.',
+    help: '1 while the disk of the data directory is full, returns errors, hangs or is too slow. Other nodes then lead the shards of this node, if they have copies.',
   }),
   {
     name: 'rdb_peer_refusals_total',

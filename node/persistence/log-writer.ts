@@ -106,6 +106,11 @@ export class LogWriter {
     return this.#end - this.#written;
   }
 
+  /** Reports a failed operation of other code on this disk. The disk then counts as failing, as after a failed write. */
+  reportDiskError(problem: string): void {
+    if (!this.#isClosed) this.#health.report(problem);
+  }
+
   /** Adds a frame and returns its header. The content is copied. */
   append(fields: FrameFields, content: Uint8Array, checksum = crc32(content)): FrameHeader {
     const { length } = content;

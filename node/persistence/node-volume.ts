@@ -94,7 +94,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
     this.#lock = await lock(folder);
     const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
-    const { position, files } = await watchProgress(watch, async (onProgress) => {
+    const { position, files, writeError } = await watchProgress(watch, async (onProgress) => {
       await disk.makeFolder(this.#folder);
       await checkOwner(disk, folder, owner);
       return await recoverLog({ disk, folder: this.#folder, index: this.#index, onProgress });
@@ -117,6 +117,11 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
         onFailure(new VolumeError(`a sync of ${folder} failed: ${message}`));
       },
     });
+    if (writeError !== undefined) {
+      this.#writer.reportDiskError(
+        `the unsynced end of the log was not written again: ${writeError.message}`,
+      );
+    }
     const idleCopies = new IdleCopies({
       ...{ disk, folder: this.#folder, index: this.#index, log: this.#writer, onWarning },
       idleBytes: compactBytesMin,
@@ -256,7 +261,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     this.#isFailing = problem !== undefined;
     if (this.#isFailing) {
       onWarning(
-        `${folder} can't be written, so this node leaves its shards to others until it can: ${problem}`,
+        `${folder} can't be written or read, so this node leaves its shards to others until it can: ${problem}`,
       );
     }
     onDiskChange?.(problem);
@@ -330,6 +335,10 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
         await load.finish().then(resolve, reject);
       }
     } catch (error) {
+      // Damage of the log doesn't show that the disk fails now.
+      if (!(error instanceof VolumeError)) {
+        this.#log.reportDiskError(`a read of the log failed: ${(error as Error).message}`);
+      }
       for (const { reject } of loads.values()) reject(error);
     } finally {
       this.#isLoading = false;

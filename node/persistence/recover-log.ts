@@ -16,17 +16,27 @@ export interface LogToIndex {
   readonly onProgress?: () => void;
 }
 
+export interface RecoveredLog {
+  /** The end of the log. */
+  readonly position: number;
+  /** The positions at which its files begin. */
+  readonly files: readonly number[];
+  /** Why a part of the unsynced end was not written again. */
+  readonly writeError: Error | undefined;
+}
+
 /**
  * Removes the remains of a power failure behind the end of the log, and syncs the rest.
- * Returns the end and the positions of the files. Throws VolumeError before any change if the log is damaged.
+ * Throws VolumeError before any change if the log is damaged.
  */
-export async function recoverLog(log: LogToIndex): Promise<{ position: number; files: number[] }> {
+export async function recoverLog(log: LogToIndex): Promise<RecoveredLog> {
   const { disk, folder, onProgress } = log;
   const { position, lost, synced } = await indexLog(log);
   log.index.forgetIncomplete();
   // The newest file goes first, so that a second failure leaves no gap.
   for (const { path } of lost.toReversed()) await disk.remove(path);
   const files = await listLogFiles(disk, folder);
+  let writeError: Error | undefined;
   // The next frames will report that everything before them is synced. A killed process can have left several
   // files that are not.
   for (const { path, from } of files) {
@@ -34,7 +44,8 @@ export async function recoverLog(log: LogToIndex): Promise<{ position: number; f
     try {
       const bytes = position - from;
       if ((await file.size()) > bytes) await file.truncate(bytes);
-      await writeAgain(file, Math.max(synced - from, 0), onProgress);
+      const error = await writeAgain(file, Math.max(synced - from, 0), onProgress);
+      writeError ??= error;
       await file.sync();
       onProgress?.();
     } finally {
@@ -43,7 +54,8 @@ export async function recoverLog(log: LogToIndex): Promise<{ position: number; f
   }
   await disk.syncFolder(folder);
   // An empty file at the end gets the next frames.
-  return { position, files: files.map(({ from }) => from).filter((from) => from < position) };
+  const starts = files.map(({ from }) => from).filter((from) => from < position);
+  return { position, files: starts, writeError };
 }
 
 /** Changes no file. `synced`: the log was certainly synced up to there. Throws VolumeError if it is damaged. */
@@ -67,14 +79,25 @@ export async function indexLog(log: LogToIndex): Promise<LogEnd & { readonly syn
   return { ...end, synced };
 }
 
-/** After a failed sync, Linux keeps the pages in its cache, but no later sync stores them unless they are written again. */
-async function writeAgain(file: DiskFile, from: number, onProgress?: () => void): Promise<void> {
+/**
+ * After a failed sync, Linux keeps the pages in its cache, but no later sync stores them unless they are written again.
+ * Returns the first error of a write.
+ */
+async function writeAgain(
+  file: DiskFile,
+  from: number,
+  onProgress?: () => void,
+): Promise<Error | undefined> {
+  let firstError: Error | undefined;
   const size = await file.size();
   for (let at = from; at < size; at += limits.readBytes) {
     const chunk = Buffer.allocUnsafe(Math.min(limits.readBytes, size - at));
     const read = await file.read(chunk, at);
     // Some file systems need space for this. A node with a full disk must still start, to report its copies.
-    await file.write(chunk.subarray(0, read), at).catch(() => undefined);
+    await file.write(chunk.subarray(0, read), at).catch((error: Error) => {
+      firstError ??= error;
+    });
     onProgress?.();
   }
+  return firstError;
 }
