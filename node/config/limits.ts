@@ -8,7 +8,7 @@ export const limits = {
   /**
    * Memory of the process without data: code, the heap of the main thread, the caches of the agent.
    */
-  processBytes: 96 * mebibyte,
+  processBytes: 90 * mebibyte,
   /**
    * Memory for one `rdb` command that runs in the pod of a full node. Measured: 19 MiB, without
    * code pages.

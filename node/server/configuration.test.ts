@@ -171,6 +171,13 @@ describe('configuration of a node', () => {
     expect(() => budgetWith('128')).to.throw(/lower .*RDB_SUBSCRIPTION_MEBIBYTES/);
   });
 
+  it('reserves memory for subscriber counts, but not that of data or subscriptions', () => {
+    const { bounds } = readConfiguration(minimal, [], fromFiles(v2)).configuration.budget;
+    expect(bounds.reports.reportBytes).to.equal(6 * mebibyte);
+    expect(bounds.process.processBytes + bounds.reports.reportBytes).to.equal(96 * mebibyte);
+    expect(bounds.serving.subscriptionBytes).to.equal(8 * mebibyte);
+  });
+
   it('names RDB_MEMORY_LIMIT if it is too small', () => {
     const environment = { ...minimal, RDB_MEMORY_LIMIT: '100Mi' };
     expect(() => readConfiguration(environment, [], fromFiles(v2))).to.throw(

@@ -11,6 +11,7 @@ import { limits } from '../config/limits.ts';
 import { showBytes } from '../config/setting.ts';
 import { volumeBytesMax } from '../persistence/limits.ts';
 import { type ReplicationMemory, replicationBounds } from '../replication/replication-memory.ts';
+import { reportLimits } from '../resp/pubsub/limits.ts';
 import {
   type ServingMemory,
   type ServingMemoryInput,
@@ -37,6 +38,8 @@ export interface MemoryBounds {
   readonly threads: { readonly threadBytes: number };
   readonly replication: ReplicationMemory;
   readonly serving: ServingMemory;
+  /** Subscriber counts that nodes report to each other. Only one thread has them. */
+  readonly reports: { readonly reportBytes: number };
   /** Data that waits for the disk. */
   readonly volume: { readonly volumeBytes: number };
   readonly arena: ArenaMemory;
@@ -86,6 +89,7 @@ export function computeMemoryBudget(input: BudgetInput): MemoryBudget {
     threads: { threadBytes: (limits.threadBytes + scriptBytes) * threads },
     replication: replicationBounds(limit),
     serving: servingBounds(input),
+    reports: { reportBytes: reportLimits.bytesMax + reportLimits.listBytesMax },
     volume: { volumeBytes: input.hasVolume ? volumeBytesMax(input.valueBytesMax) : 0 },
   };
   const fixed = fixedBytes(limit, threads);

@@ -13,20 +13,26 @@ function makeSender() {
   let nowMs = 0;
   let turns = 0;
   let reply = '';
+  const connections = [{ peer: 'demo-1/a', closed: false } as RequestConnection];
+  const held: (() => void)[] = [];
   const sharing = new SubscriberSharing({
     ...{ interest, monotonicMs: () => nowMs },
     time: { isOver: true, nextTurn: async () => void turns++ },
     router: {
-      connections: [{ peer: 'demo-1/a', closed: false } as RequestConnection],
+      connections,
       release: () => {},
       send: ({ commands, onReplies }) => {
         const lines = Buffer.from(commands).toString().trimEnd().split('\r\n').slice(3);
         sent.push(lines.filter((line) => !line.startsWith('$')).join(' '));
-        onReplies(Buffer.from(reply), undefined as never);
+        const sendReply = () => onReplies(Buffer.from(reply), undefined as never);
+        if (reply === 'hold') held.push(sendReply);
+        else sendReply();
       },
     },
   });
   return {
+    held,
+    addNode: () => connections.push({ peer: 'demo-2/a', closed: false } as RequestConnection),
     countTurns: () => turns,
     change: (name: string, by: 1 | -1 = 1) => interest.change(0, { kind: 'channel', name, by }),
     /** Returns the arguments of the commands that the tick has sent. */
@@ -64,6 +70,54 @@ describe('reports of subscriber counts', () => {
     expect(countTurns()).to.be.at.least((2 * fitting) / serverLimits.subscriptionsSlice);
     change('100000', -1);
     expect(await tick()).to.deep.equal(['channel 100000 0', `channel ${100_000 + fitting} 1`]);
+  });
+
+  it('get no new list while a slow node holds all memory for lists', async () => {
+    const { addNode, change, countTurns, held, tick } = makeSender();
+    for (let name = 100_000; name < 120_000; name++) change(String(name));
+    await tick();
+    change('100000');
+    await tick('hold');
+    change('100000');
+    const turns = countTurns();
+    await tick();
+    expect(countTurns()).to.equal(turns);
+    addNode();
+    expect(await tick()).to.deep.equal([]);
+    held.pop()?.();
+    await new Promise(setImmediate);
+    expect((await tick()).filter((one) => one.startsWith('channel 100000 3'))).to.have.length(2);
+  });
+
+  it('continue with full lists for other nodes while one is slow', async () => {
+    const { addNode, change, held, tick } = makeSender();
+    addNode();
+    for (let name = 100_000; name < 120_000; name++) change(String(name));
+    await tick();
+    change('100000');
+    await tick('hold');
+    await tick();
+    held.pop()?.();
+    await new Promise(setImmediate);
+    for (const count of [3, 4, 5]) {
+      change('100000');
+      expect(await tick()).to.deep.equal([`channel 100000 ${count}`]);
+    }
+  });
+
+  it('reach all nodes of a cluster that has grown during slow reports', async () => {
+    const { addNode, change, held, tick } = makeSender();
+    for (let name = 100_000; name < 120_000; name++) change(String(name));
+    await tick();
+    for (let nodes = 2; nodes < 6; nodes++) {
+      addNode();
+      await tick('hold');
+    }
+    await tick();
+    for (const sendReply of held) sendReply();
+    await new Promise(setImmediate);
+    change('100000');
+    expect((await tick()).filter((one) => one.startsWith('channel 100000 2'))).to.have.length(5);
   });
 
   it('share one bound at the receiver', () => {

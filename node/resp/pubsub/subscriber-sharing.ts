@@ -27,9 +27,18 @@ export interface SubscriberSharingOptions {
   readonly monotonicMs: () => number;
 }
 
+interface CountList {
+  readonly counts: SubscriberCounts;
+  readonly bytes: number;
+}
+
+const emptyList: CountList = { counts: makeCounts(), bytes: 0 };
+
 interface Receiver {
   /** The list that the node has confirmed. Undefined: a report has failed. */
-  known: SubscriberCounts | undefined;
+  known: CountList | undefined;
+  /** The list that is on its way. */
+  next?: CountList | undefined;
   /** It gets no report until this time, because the last one has failed or is on its way. */
   busyUntilMs: number;
 }
@@ -38,7 +47,7 @@ export class SubscriberSharing {
   readonly #options: SubscriberSharingOptions;
   /** The other node keeps the counts with the connection, so a new one begins without any. */
   readonly #receivers = new Map<RequestConnection, Receiver>();
-  #latest = { counts: makeCounts(), changes: 0, nodes: 0 };
+  #latest: { list: CountList; changes: number; nodes: number } | undefined;
   #isListing = false;
 
   constructor(options: SubscriberSharingOptions) {
@@ -51,42 +60,56 @@ export class SubscriberSharing {
     const { router, monotonicMs } = this.#options;
     const { connections } = router;
     for (const to of this.#receivers.keys()) if (to.closed) this.#receivers.delete(to);
-    const counts = await this.#updateList(connections.length);
+    const list = await this.#updateList(connections.length);
+    if (list === undefined) return;
     for (const to of connections) {
-      const receiver = this.#receivers.get(to) ?? { known: makeCounts(), busyUntilMs: 0 };
+      const receiver = this.#receivers.get(to) ?? { known: emptyList, busyUntilMs: 0 };
       this.#receivers.set(to, receiver);
       if (monotonicMs() < receiver.busyUntilMs) continue;
-      if (receiver.known !== counts) void this.#reportCounts(to, receiver, counts);
+      if (receiver.known !== list) void this.#reportCounts(to, receiver, list);
     }
   }
 
-  async #updateList(nodes: number): Promise<SubscriberCounts> {
-    if (nodes === 0) return makeCounts();
+  /** Returns undefined if no node needs a list, or if there is no room for it yet. */
+  async #updateList(nodes: number): Promise<CountList | undefined> {
     const { changes } = this.#options.interest;
-    if (changes !== this.#latest.changes || nodes !== this.#latest.nodes) {
-      this.#isListing = true;
-      const counts = await listCounts(this.#options, reportLimits.bytesMax / nodes);
-      this.#isListing = false;
-      this.#latest = { counts, changes, nodes };
-    }
-    return this.#latest.counts;
+    if (changes === this.#latest?.changes && nodes === this.#latest.nodes) return this.#latest.list;
+    this.#latest = undefined;
+    const bytesMax = Math.floor(reportLimits.bytesMax / nodes);
+    if (nodes === 0 || !this.#makeRoomForList(bytesMax)) return undefined;
+    this.#isListing = true;
+    const list = await listCounts(this.#options, bytesMax);
+    this.#isListing = false;
+    this.#latest = { list, changes, nodes };
+    return list;
   }
 
-  async #reportCounts(
-    to: RequestConnection,
-    receiver: Receiver,
-    counts: SubscriberCounts,
-  ): Promise<void> {
+  /** Returns false if a report must end first. Room is only short if all nodes are slow, or if their number has changed. */
+  #makeRoomForList(bytes: number): boolean {
+    const receivers = [...this.#receivers.values()];
+    const lists = new Set(receivers.flatMap(({ known, next }) => [known, next]));
+    const heldBytes = lists.values().reduce((sum, list) => sum + (list?.bytes ?? 0), 0);
+    if (heldBytes + bytes <= reportLimits.listBytesMax) return true;
+    if (receivers.some(({ next }) => next !== undefined)) return false;
+    // No report will free a list, so all nodes get a whole one.
+    for (const receiver of receivers) receiver.known = undefined;
+    return true;
+  }
+
+  async #reportCounts(to: RequestConnection, receiver: Receiver, list: CountList): Promise<void> {
     const { time } = this.#options;
     receiver.busyUntilMs = Number.POSITIVE_INFINITY;
-    for (const words of describeChanges({ known: receiver.known, counts })) {
+    receiver.next = list;
+    for (const words of describeChanges({ known: receiver.known?.counts, counts: list.counts })) {
       if (time.isOver) await time.nextTurn();
       if (words.length === 0 || (await this.#sendSlice(to, words))) continue;
       receiver.known = undefined;
+      receiver.next = undefined;
       receiver.busyUntilMs = this.#options.monotonicMs() + serverLimits.lostNodeMs;
       return;
     }
-    receiver.known = counts;
+    receiver.known = list;
+    receiver.next = undefined;
     receiver.busyUntilMs = 0;
   }
 
@@ -105,7 +128,7 @@ export class SubscriberSharing {
 async function listCounts(
   { interest, time }: SubscriberSharingOptions,
   bytesMax: number,
-): Promise<SubscriberCounts> {
+): Promise<CountList> {
   const counts = makeCounts();
   let bytes = 0;
   for (const kind of reportedKinds) {
@@ -121,7 +144,7 @@ async function listCounts(
       if (time.isOver) await time.nextTurn();
     }
   }
-  return counts;
+  return { counts, bytes };
 }
 
 /** Yields the arguments of each command, or none for a slice without changes. Removals come first, because they make room. */
