@@ -46,6 +46,19 @@ export const usesFields = (words: readonly Buffer[]): boolean =>
 export const harmsOtherMasters = (words: readonly Buffer[]): boolean =>
   ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING', 'CLUSTER'].includes(commandOf(words));
 
+/** Omits the keys that a command only reads, which can be large. `keys`: the reply of `COMMAND GETKEYS`. */
+export function findChangedKeys(
+  words: readonly Buffer[],
+  keys: readonly Buffer[],
+): readonly Buffer[] {
+  const command = commandOf(words);
+  if (/^([SZ](INTER|UNION|DIFF)STORE|ZRANGESTORE|GEOSEARCHSTORE|PFMERGE)$/.test(command)) {
+    return words.slice(1, 2);
+  }
+  if (command === 'BITOP') return words.slice(2, 3);
+  return ['SORT', 'GEORADIUS', 'GEORADIUSBYMEMBER'].includes(command) ? keys.slice(1) : keys;
+}
+
 /** Commands that the port `any` splits. */
 const manyKeys = new Set('DEL UNLINK'.split(' '));
 

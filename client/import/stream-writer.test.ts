@@ -141,6 +141,37 @@ describe('commands of a live source', () => {
     expect(sent).to.deep.equal([...copy, ...copy, first]);
   });
 
+  it('lead to no copy of keys that they only read', async () => {
+    const replies = ['OK', dumped, 60_000, 'master_repl_offset:500'];
+    // Redis 6.2 lists the destination last.
+    const keys = ['large', 'session'].map((key) => Buffer.from(key));
+    const source: StreamWriterOptions['source'] = {
+      callWords: async ([name]) => (name === 'COMMAND' ? keys : replies),
+    };
+    for (const command of [
+      ...['ZINTERSTORE', 'zunionstore', 'ZDIFFSTORE'].map((name) => `${name} session 1 large`),
+      ...['SINTERSTORE', 'SUNIONSTORE', 'SDIFFSTORE', 'PFMERGE'].map(
+        (name) => `${name} session large`,
+      ),
+      'ZRANGESTORE session large 0 9',
+      'GEOSEARCHSTORE session large FROMMEMBER a BYRADIUS 1 m',
+      'GEORADIUS large 0 0 1 m STORE session',
+      'GEORADIUSBYMEMBER large a 1 m STOREDIST session',
+      'BITOP NOT session large',
+      'SORT large STORE session',
+    ]) {
+      expect(await apply(0, [[100, command]], { source }), command).to.deep.equal(copy);
+    }
+  });
+
+  it('do not lead to another copy of a long list for each of its partners', async () => {
+    const moves = [200, 300, 400, 600].map((at) => [at, `RPOPLPUSH {q} {q}${at}`] as const);
+    const sent = await apply(0, [[100, 'COPY other {q}'], ...moves]);
+    const copied = sent.filter((one) => one.startsWith('DEL')).map((one) => one.slice(4));
+    expect(copied).to.deep.equal(['{q}', '{q}', '{q}200', '{q}300', '{q}400']);
+    expect(sent.at(-1)).to.equal('RPOPLPUSH {q} {q}600');
+  });
+
   it('lead to a new copy in the database to which they take a key', async () => {
     const copyOf = (key: string) => [`DEL ${key}`, `SET ${key} copied PXAT TIME`];
     const next = [600, 'INCR next'] as const;

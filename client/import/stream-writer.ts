@@ -2,7 +2,7 @@
  * Applies the commands of a live source to a cluster, in their order within each database.
  *
  * A command only has the right effect if it finds its keys as it found them at the source. In any doubt,
- * all its keys are *stale*, and the source sends them again. These are the reasons for doubt:
+ * all keys that it can change are *stale*, and the source sends them again. These are the reasons for doubt:
  *
  * - The cluster can't execute the command, or refuses it.
  * - A key or a field can have expired, because the cluster executes the command later than the source.
@@ -32,7 +32,7 @@ import {
   scannedKeys,
 } from './limits.ts';
 import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
-import { canSetExpiry, overwritesKeys, usesFields } from './replicated-keys.ts';
+import { canSetExpiry, findChangedKeys, overwritesKeys, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
 import { keysOf, readKeyAndOffset } from './source-keys.ts';
 
@@ -56,6 +56,8 @@ export class StreamWriter {
   readonly #stale = new Set<string>();
   /** The copy of each key contains all commands up to this position. */
   readonly #copied = new Map<string, number>();
+  /** The keys of `#copied` whose last copy was only needed to match that of another key. */
+  readonly #realigned = new Set<string>();
   /** Up to this position, any key can have a newer copy that `#copied` has dropped. */
   #forgottenUntil = -1;
   /** Missing keys that have changed, so they might fit now. They wait for `#retryAtMs`. */
@@ -142,7 +144,7 @@ export class StreamWriter {
         );
         return;
       case 'copy':
-        this.#markStale(namesOf(database, askedKeys), offset);
+        this.#markStale(namesOf(database, findChangedKeys(words, askedKeys)), offset);
         return;
       default:
         unreachable(execution);
@@ -202,8 +204,12 @@ export class StreamWriter {
 
   #markStale(names: readonly string[], offset: number, overwrites = false): void {
     if (names.every((name) => this.#hasInCopy(name, offset))) return;
-    // Copies of the same moment let the next commands run again.
     for (const name of names) {
+      // Copies of the same moment let the next commands run again. But if each command has a new
+      // partner for a large key, the stream would never reach that moment. So it is only tried once.
+      if (!this.#hasInCopy(name, offset)) this.#realigned.delete(name);
+      else if (this.#realigned.has(name)) continue;
+      else this.#realigned.add(name);
       const waits = !overwrites && this.#options.report.missing.has(name);
       (waits ? this.#postponed : this.#stale).add(name);
     }
@@ -333,6 +339,7 @@ export class StreamWriter {
     for (const [name, offset] of this.#copied) {
       if (this.#copied.size <= keysMax && (replaces || offset > this.applied)) return;
       this.#copied.delete(name);
+      this.#realigned.delete(name);
       this.#forgottenUntil = Math.max(this.#forgottenUntil, offset);
     }
   }
