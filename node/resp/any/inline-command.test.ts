@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { User } from '../../access/user.ts';
 import { splitInline } from './inline-command.ts';
 
 describe('inline commands on the port any', () => {
@@ -19,4 +20,13 @@ describe('inline commands on the port any', () => {
       expect(splitInline(line)).to.deep.equal(words);
     });
   }
+
+  it('is limited before a login', () => {
+    const stranger = new User('default');
+    expect(splitInline('a '.repeat(32), stranger)).to.have.length(32);
+    for (const line of ['a '.repeat(33), 'a'.repeat(16_385)]) {
+      expect(splitInline(line)).to.be.an('array');
+      expect(splitInline(line, stranger)).to.equal(undefined);
+    }
+  });
 });

@@ -16,17 +16,18 @@ const double = /"((?:\\.|[^"\\])*)"/sy;
 const single = /'((?:\\'|\\(?!')|[^'\\])*)'/y;
 
 /**
- * Returns the words; undefined if the quotes are unbalanced, or if a sender without a login has too many words.
+ * Returns the words; undefined if the quotes are unbalanced, or if the line is too long for a sender without a login.
  * All texts have one character per byte.
  */
 export function splitInline(line: string, sender?: User): readonly string[] | undefined {
-  const wordsMax = sender?.isLoggedIn === false ? accessLimits.strangerWordsMax : line.length;
+  const isStranger = sender?.isLoggedIn === false;
+  if (isStranger && line.length > accessLimits.strangerBytesMax) return undefined;
   const words: string[] = [];
   let at = 0;
   for (;;) {
     at = skipPattern(blank, line, at);
     if (at >= line.length) return words;
-    if (words.length === wordsMax) return undefined;
+    if (isStranger && words.length === accessLimits.strangerWordsMax) return undefined;
     let word = line.slice(at, skipPattern(plain, line, at));
     at += word.length;
     const quote = line[at];
