@@ -50,7 +50,8 @@ export const accessLimits = {
   strangerStepsMax: 2,
   /** These steps if the rest has no room. Fewer: pipelines fail that begin with HELLO, SETNAME, SETINFO twice, and AUTH. */
   strangerStepsAtOnceMax: 5,
-  /** Words of an inline command without a login. More: splitting the lines of many strangers can delay heartbeats. */
+  /** An inline command without a login. More: splitting the lines of many strangers can delay heartbeats. */
+  strangerLineBytesMax: 1024,
   strangerWordsMax: 32,
   /** A first command with a login up to this length doesn't wait for its turn. Longer: strangers can delay heartbeats. */
   promptLoginBytesMax: 256,

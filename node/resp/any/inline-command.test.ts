@@ -21,10 +21,10 @@ describe('inline commands on the port any', () => {
     });
   }
 
-  it('is limited before a login', () => {
+  it('are limited before a login', () => {
     const stranger = new User('default');
     expect(splitInline('a '.repeat(32), stranger)).to.have.length(32);
-    for (const line of ['a '.repeat(33), 'a'.repeat(16_385)]) {
+    for (const line of ['a '.repeat(33), 'a'.repeat(1_025)]) {
       expect(splitInline(line)).to.be.an('array');
       expect(splitInline(line, stranger)).to.equal(undefined);
     }

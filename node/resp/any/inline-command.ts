@@ -21,7 +21,7 @@ const single = /'((?:\\'|\\(?!')|[^'\\])*)'/y;
  */
 export function splitInline(line: string, sender?: User): readonly string[] | undefined {
   const isStranger = sender?.isLoggedIn === false;
-  if (isStranger && line.length > accessLimits.strangerBytesMax) return undefined;
+  if (isStranger && line.length > accessLimits.strangerLineBytesMax) return undefined;
   const words: string[] = [];
   let at = 0;
   for (;;) {
