@@ -89,7 +89,7 @@ async function writeBackup(
 
 /**
  * Writes all shards whose slots are in no file yet, several at the same time. Shards whose writes were too fast
- * follow one by one, so that each gets the whole bandwidth of the store and the whole log of its node.
+ * follow one by one, so that each gets the whole bandwidth of the store.
  */
 async function writeShards(
   options: BackupOptions,

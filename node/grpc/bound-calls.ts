@@ -24,7 +24,7 @@ import {
   waitingChunksOf,
 } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
-import type { CallMemory, CallShare } from './call-memory.ts';
+import type { CallMemory, CallShare, Cuttable } from './call-memory.ts';
 import { CallRefusal } from './call-refusal.ts';
 import { attachShare } from './held-calls.ts';
 import {
@@ -48,7 +48,7 @@ interface CallInside extends Call {
   decompressAndMaybePush?: (entry: { readonly compressedMessage: Buffer }) => Promise<void>;
 }
 
-interface CallShape extends AnswerConnection {
+interface CallShape extends AnswerConnection, Pick<Cuttable, 'patienceMs'> {
   readonly messageBytesMax: number;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
@@ -84,7 +84,7 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
 export function boundCall(
   call: Call,
   memory: CallMemory,
-  { messageBytesMax, requestStream, responseStream, ...connection }: CallShape,
+  { messageBytesMax, requestStream, responseStream, patienceMs, ...connection }: CallShape,
 ): CallRefusal {
   const { stream, metadata, decoder } = insideOf(call);
   const refusal = new CallRefusal(call, stream);
@@ -95,6 +95,7 @@ export function boundCall(
     stream.readableLength + waitingChunksOf(stream).length * limits.chunkObjectBytes;
   const streamBytes = (Number(requestStream) + Number(responseStream)) * callStreamBytes;
   const share = memory.openCall(bytesOf(metadata) + streamBytes + waitingBytes, {
+    patienceMs,
     waitsForClient: () =>
       stream.writableLength > 0 ||
       (refusal.isRefused ? !refusal.waitsForAnswers : requests.isBegun),

@@ -20,6 +20,8 @@ import {
 
 /** What `CallMemory` needs from a call. */
 export interface Cuttable {
+  /** How long it can wait for its client while there is room. Default: `clientPatienceMs`. */
+  readonly patienceMs?: number | undefined;
   /** True if the client hasn't finished its request or hasn't read its answer. */
   waitsForClient(): boolean;
   /** Ends the call at once and frees its memory. */
@@ -116,8 +118,7 @@ export class CallMemory {
   cutOffLate(): void {
     const nowMs = this.#options.monotonicMs();
     for (const one of this.#calls) {
-      const patienceMs = clientPatienceMs + one.bytes / callBytesPerMsMin;
-      if (nowMs - one.lastActiveMs > patienceMs && one.waitsForClient) this.#cutOff(one);
+      if (nowMs - one.lastActiveMs > one.patienceMs && one.waitsForClient) this.#cutOff(one);
     }
   }
 
@@ -186,6 +187,10 @@ export class CallShare {
   /** When the client last sent or read anything, in monotonic milliseconds. */
   get lastActiveMs(): number {
     return this.#lastActiveMs;
+  }
+
+  get patienceMs(): number {
+    return (this.#call.patienceMs ?? clientPatienceMs) + this.#bytes / callBytesPerMsMin;
   }
 
   get waitsForClient(): boolean {

@@ -33,6 +33,7 @@ import { HealthReporter } from './health-service.ts';
 import { holdCall } from './held-calls.ts';
 import { encodedKeyValueService, keyValueService } from './key-value-service.ts';
 import {
+  backupPatienceMs,
   callSweepMs,
   callsPerConnectionMax,
   connectionsPerTunnel,
@@ -171,6 +172,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
           messageBytesMax,
           requestStream,
           responseStream,
+          patienceMs: path === BackupService.readShard.path ? backupPatienceMs : undefined,
           closeConnection: () => session && sockets.get(session)?.destroy(),
           countUnsent: session && unsentCounters.get(session),
         });
