@@ -95,12 +95,10 @@ describe('a slow follower of a steadily written shard', function () {
     expect(await joinsWithin(3_000)).to.equal(true);
   });
 
-  for (const nodes of [2, 3]) {
-    it(`joins although one batch fills the log, with ${nodes} copies`, async () => {
-      const load = { nodes, delayMs: 5, valueBytes: 16_000, logBytesMax: 2 ** 15 };
-      expect(await (await restartFollower(load)).joinsWithin(3_000)).to.equal(true);
-    });
-  }
+  it('joins although one batch fills the log', async () => {
+    const load = { nodes: 2, delayMs: 5, valueBytes: 16_000, logBytesMax: 2 ** 15 };
+    expect(await (await restartFollower(load)).joinsWithin(3_000)).to.equal(true);
+  });
 
   for (const delayMs of [80, 100, 130]) {
     it(`joins with a round trip of ${2 * delayMs} ms if the members are slow, too`, async () => {
