@@ -11,7 +11,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { createBackup } from './create-backup.ts';
 import { FolderStore } from './folder-store.ts';
-import { retryMs } from './limits.ts';
+import { attemptsMax, retryMs } from './limits.ts';
 import { deleteOldBackups } from './retention.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 
@@ -91,6 +91,18 @@ describe('a backup', () => {
     await createBackup({ client, store, signal });
     expect(filesAtRead).to.deep.equal([0, 1]);
   }).timeout(20_000);
+
+  it('waits while another backup reads a shard, and reports that', async () => {
+    let reads = 0;
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => {
+      if (reads++ <= attemptsMax) throw new RdbError('OVERLOADED', 'in use', { reads: true });
+    });
+    const reasons: string[] = [];
+    const onRetry = (_: number, reason: string) => reasons.push(reason);
+    await createBackup({ client, store: new MemoryStore(), signal, onRetry });
+    expect(reasons).to.have.length.within(1, 2);
+    expect(reasons[0]).to.contain('in use');
+  }).timeout(40_000);
 
   it('deletes its files if the volume becomes full, and names the place', async () => {
     const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);

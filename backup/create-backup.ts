@@ -11,7 +11,7 @@ import { slotCount } from '@r-db/proto/limits.ts';
 import type { BackupStore } from './backup-store.ts';
 import { encrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
-import { attemptsMax, retryMs, shardsAtOnce } from './limits.ts';
+import { attemptsMax, retryMs, shardsAtOnce, turnMsMax } from './limits.ts';
 import { type Manifest, nameOfBackup, type ShardObject, writeManifest } from './manifest.ts';
 import { deleteIncompleteBackup } from './retention.ts';
 import { encodeShard } from './shard-file.ts';
@@ -24,6 +24,8 @@ export interface BackupOptions {
   readonly signal: AbortSignal;
   /** Called after each shard. */
   readonly onProgress?: (done: number, of: number) => void;
+  /** Called when a shard must be read again. A repeated refusal is reported once. */
+  readonly onRetry?: (shard: number, reason: string) => void;
 }
 
 export interface CreatedBackup {
@@ -127,14 +129,27 @@ async function writeShardAgain(
   options: BackupOptions,
   place: { readonly backup: string; readonly shard: number; readonly isAlone: boolean },
 ): Promise<ShardObject | undefined> {
-  for (let attempt = 1; ; attempt++) {
+  const { signal, onRetry } = options;
+  const waitsUntilMs = performance.now() + turnMsMax;
+  let lastMessage: string | undefined;
+  for (let attempt = 1; ; ) {
+    let hasBegun = false;
+    const onPart = (): void => {
+      hasBegun = true;
+    };
     try {
-      return await writeShard(options, place);
+      return await writeShard(options, place, onPart);
     } catch (error) {
-      options.signal.throwIfAborted();
+      signal.throwIfAborted();
       if (!(error instanceof RdbError) || !error.retryable || attempt === attemptsMax) throw error;
-      if (error.reason === 'OVERLOADED' && !place.isAlone) return undefined;
-      await delay(Math.max(error.retryAfterMs ?? 0, retryMs * attempt), options.signal);
+      if (hasBegun || error.message !== lastMessage) onRetry?.(place.shard, error.message);
+      lastMessage = error.message;
+      const isOverloaded = error.reason === 'OVERLOADED';
+      if (isOverloaded && !place.isAlone) return undefined;
+      await delay(Math.max(error.retryAfterMs ?? 0, retryMs * attempt), signal);
+      // A node refuses at once while another backup reads the shard.
+      const waitsForTurn = isOverloaded && !hasBegun && performance.now() < waitsUntilMs;
+      if (!waitsForTurn) attempt++;
     }
   }
 }
@@ -142,6 +157,7 @@ async function writeShardAgain(
 async function writeShard(
   { client, store, key, signal }: BackupOptions,
   { backup, shard }: { readonly backup: string; readonly shard: number },
+  onPart: () => void,
 ): Promise<ShardObject> {
   const hash = createHash('sha256');
   const file = `shard-${shard}`;
@@ -149,6 +165,7 @@ async function writeShard(
   let bytes = 0;
   async function* noteFormat(): AsyncGenerator<ReadShardResponse> {
     for await (const part of client.readShard(shard, { signal })) {
+      onPart();
       format ??= part.format;
       yield part;
     }

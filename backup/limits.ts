@@ -23,6 +23,8 @@ export const shardsAtOnce = 4;
  */
 export const attemptsMax = 10;
 export const retryMs = 500;
+/** How long a backup waits while another one reads a shard. */
+export const turnMsMax = 3_600_000;
 
 /** An incomplete backup can still be in progress for this time. Then nobody deletes its files. */
 export const incompleteMs = 86_400_000;

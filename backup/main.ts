@@ -27,7 +27,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 ignoreClosedOutput();
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
-const onProgress = logProgress((line) => process.stderr.write(`${line}\n`));
+const log = (line: string): boolean => process.stderr.write(`${line}\n`);
+const onProgress = logProgress(log);
 
 await run().catch((error: unknown) => {
   // Errors of files have a code, such as ENOSPC.
@@ -76,6 +77,7 @@ async function create(
     key,
     signal: stop.signal,
     onProgress,
+    onRetry: (shard, reason) => log(`shard ${shard} will be read again: ${reason}`),
   });
   const bytes = manifest.shards.reduce((sum, shard) => sum + shard.bytes, 0);
   print(`${name}: ${(bytes / 1e6).toFixed(1)} MB in ${store.name}`);

@@ -129,7 +129,7 @@ export const serverLimits = {
   messageCopies: 2,
   /**
    * Memory of an idle RESP connection: its objects, three names, and its input buffer. Measured:
-   * 2.5 KB.
+   * 4.6 KB without names, so this is a little too low. More: full clusters no longer fit after an upgrade.
    */
   connectionBytes: 4 * kibibyte,
   /** Memory of TLS for a connection. Measured: 62 KB, and up to 16 KiB of replies. */
