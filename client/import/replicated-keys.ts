@@ -46,16 +46,20 @@ export const usesFields = (words: readonly Buffer[]): boolean =>
 export const harmsOtherMasters = (words: readonly Buffer[]): boolean =>
   ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING', 'CLUSTER'].includes(commandOf(words));
 
-/** Omits the keys that a command only reads, which can be large. `keys`: the reply of `COMMAND GETKEYS`. */
-export function findChangedKeys(
+/**
+ * Omits the keys that a command only reads, which can be large. `askForKeys` sends `COMMAND GETKEYS`.
+ * Valkey refuses that for PFMERGE without a source.
+ */
+export async function findChangedKeys(
   words: readonly Buffer[],
-  keys: readonly Buffer[],
-): readonly Buffer[] {
+  askForKeys: () => Promise<readonly Buffer[]>,
+): Promise<readonly Buffer[]> {
   const command = commandOf(words);
   if (/^([SZ](INTER|UNION|DIFF)STORE|ZRANGESTORE|GEOSEARCHSTORE|PFMERGE)$/.test(command)) {
     return words.slice(1, 2);
   }
   if (command === 'BITOP') return words.slice(2, 3);
+  const keys = await askForKeys();
   return ['SORT', 'GEORADIUS', 'GEORADIUSBYMEMBER'].includes(command) ? keys.slice(1) : keys;
 }
 

@@ -164,6 +164,16 @@ describe('commands of a live source', () => {
     }
   });
 
+  it('can be PFMERGE without a source, whose key Valkey does not find', async () => {
+    const source: StreamWriterOptions['source'] = {
+      callWords: async ([name]) => {
+        if (name === 'COMMAND') throw new ReplyError('ERR Invalid arguments specified for command');
+        return ['OK', dumped, 60_000, 'master_repl_offset:500'];
+      },
+    };
+    expect(await apply(0, [[100, 'PFMERGE session']], { source })).to.deep.equal(copy);
+  });
+
   it('do not lead to another copy of a long list for each of its partners', async () => {
     const moves = [200, 300, 400, 600].map((at) => [at, `RPOPLPUSH {q} {q}${at}`] as const);
     const sent = await apply(0, [[100, 'COPY other {q}'], ...moves]);

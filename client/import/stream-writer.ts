@@ -144,7 +144,7 @@ export class StreamWriter {
         );
         return;
       case 'copy':
-        this.#markStale(namesOf(database, findChangedKeys(words, askedKeys)), offset);
+        this.#markStale(namesOf(database, askedKeys), offset);
         return;
       default:
         unreachable(execution);
@@ -267,7 +267,7 @@ export class StreamWriter {
       );
     }
     try {
-      return await keysOf(this.#options.source, words);
+      return await findChangedKeys(words, () => keysOf(this.#options.source, words));
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       if (name === 'FUNCTION') {
