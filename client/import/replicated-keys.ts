@@ -46,23 +46,6 @@ export const usesFields = (words: readonly Buffer[]): boolean =>
 export const harmsOtherMasters = (words: readonly Buffer[]): boolean =>
   ['FLUSHALL', 'FLUSHDB', 'RESTORE-ASKING', 'CLUSTER'].includes(commandOf(words));
 
-/**
- * Omits the keys that a command only reads, which can be large. `askForKeys` sends `COMMAND GETKEYS`.
- * Valkey refuses that for PFMERGE without a source.
- */
-export async function findChangedKeys(
-  words: readonly Buffer[],
-  askForKeys: () => Promise<readonly Buffer[]>,
-): Promise<readonly Buffer[]> {
-  const command = commandOf(words);
-  if (/^([SZ](INTER|UNION|DIFF)STORE|ZRANGESTORE|GEOSEARCHSTORE|PFMERGE)$/.test(command)) {
-    return words.slice(1, 2);
-  }
-  if (command === 'BITOP') return words.slice(2, 3);
-  const keys = await askForKeys();
-  return ['SORT', 'GEORADIUS', 'GEORADIUSBYMEMBER'].includes(command) ? keys.slice(1) : keys;
-}
-
 /** Commands that the port `any` splits. */
 const manyKeys = new Set('DEL UNLINK'.split(' '));
 
@@ -79,7 +62,7 @@ export type Execution =
       readonly keys: readonly Buffer[];
       readonly words?: readonly Buffer[];
     }
-  /** It can write a key in another database. The source must send the changed keys again. */
+  /** It writes data of other keys, possibly to another database. The source must send the changed keys again. */
   | {
       readonly kind: 'transfer';
       readonly changed: readonly { readonly database: number; readonly key: Buffer }[];
@@ -94,6 +77,8 @@ export function planExecution(words: readonly Buffer[], database: number): Execu
   if (withoutKeys.has(command)) return { kind: 'ignore' };
   if (command === 'SELECT') return { kind: 'select', database: Number(first) };
   if (command === 'FLUSHALL' || command === 'FLUSHDB') return { kind: 'flush' };
+  const key = findDestination(command, words);
+  if (key !== undefined) return { kind: 'transfer', changed: [{ database, key }] };
   if (first === undefined || words.length > commandWordsMax) return { kind: 'copy' };
   if (command === 'MOVE') {
     const changed = [database, Number(second)].map((one) => ({ database: one, key: first }));
@@ -117,6 +102,27 @@ export function planExecution(words: readonly Buffer[], database: number): Execu
     second !== undefined &&
     (database > 0 || keyToSlot(first) === keyToSlot(second));
   return isTogether ? { kind: 'execute', keys: [first, second] } : { kind: 'copy' };
+}
+
+/** The position of the first option, in commands with the option STORE. */
+const firstOptions = new Map(Object.entries({ SORT: 2, GEORADIUS: 6, GEORADIUSBYMEMBER: 5 }));
+
+/**
+ * Returns the key in which a command stores its result. The other keys don't change, and can be large.
+ * Valkey's `COMMAND GETKEYS` is wrong for some of these commands, such as `SORT a STORE store DESC`.
+ */
+function findDestination(command: string, words: readonly Buffer[]): Buffer | undefined {
+  if (/^([SZ](INTER|UNION|DIFF)STORE|ZRANGESTORE|GEOSEARCHSTORE|PFMERGE)$/.test(command)) {
+    return words[1];
+  }
+  if (command === 'BITOP') return words[2];
+  let destination: Buffer | undefined;
+  for (let index = firstOptions.get(command) ?? words.length; index < words.length; index++) {
+    const option = String(words[index]).toUpperCase();
+    if (option === 'STORE' || option === 'STOREDIST') destination = words[++index];
+    else if (option === 'BY' || option === 'GET') index++;
+  }
+  return destination;
 }
 
 /** Plans XADD or XTRIM. The cluster refuses some of their options, such as ACKED or IDMP. */

@@ -83,7 +83,7 @@ describe('an import of a source that writes to several databases', () => {
   });
 
   it('asks the source for the keys of all commands of a batch at once', async () => {
-    expect(await applyBatches('PFMERGE a, INCR a, SELECT 1, PFMERGE b')).to.deep.equal({
+    expect(await applyBatches('PFCOUNT a, INCR a, SELECT 1, PFCOUNT b')).to.deep.equal({
       sent: 'DEL a, SELECT 1, DEL b',
       questionsPeak: 2,
     });

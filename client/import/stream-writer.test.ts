@@ -143,7 +143,6 @@ describe('commands of a live source', () => {
 
   it('lead to no copy of keys that they only read', async () => {
     const replies = ['OK', dumped, 60_000, 'master_repl_offset:500'];
-    // Redis 6.2 lists the destination last.
     const keys = ['large', 'session'].map((key) => Buffer.from(key));
     const source: StreamWriterOptions['source'] = {
       callWords: async ([name]) => (name === 'COMMAND' ? keys : replies),
@@ -161,6 +160,17 @@ describe('commands of a live source', () => {
       'SORT large STORE session',
     ]) {
       expect(await apply(0, [[100, command]], { source }), command).to.deep.equal(copy);
+    }
+  });
+
+  it('can store into a key with the name of an option', async () => {
+    for (const options of [
+      'STORE store DESC',
+      'STORE by STORE store',
+      'STORE store GET store ALPHA',
+    ]) {
+      const sent = await apply(0, [[100, `SORT list ${options}`]]);
+      expect(sent, options).to.deep.equal(['DEL store', 'SET store copied PXAT TIME']);
     }
   });
 

@@ -32,7 +32,7 @@ import {
   scannedKeys,
 } from './limits.ts';
 import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
-import { canSetExpiry, findChangedKeys, overwritesKeys, usesFields } from './replicated-keys.ts';
+import { canSetExpiry, overwritesKeys, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
 import { keysOf, readKeyAndOffset } from './source-keys.ts';
 
@@ -267,7 +267,7 @@ export class StreamWriter {
       );
     }
     try {
-      return await findChangedKeys(words, () => keysOf(this.#options.source, words));
+      return await keysOf(this.#options.source, words);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       if (name === 'FUNCTION') {
