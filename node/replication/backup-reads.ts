@@ -32,7 +32,6 @@ export class BackupReads {
     const hasSplit = (): boolean => engine.cellsOf(shard).end !== end;
     return new CopyReader({
       copy: {
-        shard,
         slots: { first: first * slotsPerCell, last: end * slotsPerCell - 1 },
         setEntriesNeeded: (isNeeded) => runner.setEntriesNeeded(isNeeded),
         readCut: (cursor) => (hasSplit() ? 'moved' : runner.readCut(cursor)),

@@ -6,7 +6,6 @@
  * them as long as it can. After a pause of the backup they can be many, so they get parts of their own.
  */
 
-import { type Incarnation, incarnation } from './core/identity.ts';
 import type { LogEntry, Position } from './core/position.ts';
 import type { LogRange } from './core/replica-log.ts';
 import { engineOf } from './core/session-codec.ts';
@@ -36,7 +35,6 @@ export type Unreadable = 'moved' | 'behind';
 
 /** The shard, as the reader sees it. */
 export interface ReadableCopy {
-  readonly shard: number;
   /** The slots of the shard, inclusive. */
   readonly slots: { readonly first: number; readonly last: number };
   setEntriesNeeded(isNeeded: boolean): void;
@@ -53,8 +51,6 @@ export interface CopyReaderOptions {
 
 export class CopyReader implements Disposable {
   readonly #options: CopyReaderOptions;
-  /** The name of this reader in the limits for snapshots. */
-  readonly #name: Incarnation;
   #cursor = 0n;
   /** The last entry that the returned parts contain. */
   #after: Position | undefined;
@@ -66,7 +62,6 @@ export class CopyReader implements Disposable {
   constructor(options: CopyReaderOptions) {
     const { copy } = options;
     this.#options = options;
-    this.#name = incarnation(`backup-${copy.shard}/0`);
     copy.setEntriesNeeded(true);
   }
 
@@ -101,14 +96,14 @@ export class CopyReader implements Disposable {
     const { copy, pace } = this.#options;
     return new Promise((resolve) => {
       pace.schedule({
-        to: this.#name,
+        to: 'backups',
         takePart: () => {
           const taken = this.#isClosed ? 'moved' : copy.readCut(this.#cursor);
           if (taken === 'busy') return undefined;
           resolve(taken);
           if (taken === 'moved') return 0;
           this.#heldBytes = taken.cut.length;
-          pace.hold(this.#name, this.#heldBytes);
+          pace.hold('backups', this.#heldBytes);
           return this.#heldBytes;
         },
       });
@@ -124,7 +119,7 @@ export class CopyReader implements Disposable {
   }
 
   #release(): void {
-    if (this.#heldBytes > 0) this.#options.pace.release(this.#name, this.#heldBytes);
+    if (this.#heldBytes > 0) this.#options.pace.release('backups', this.#heldBytes);
     this.#heldBytes = 0;
   }
 }

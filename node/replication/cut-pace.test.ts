@@ -1,7 +1,7 @@
 import { ManualScheduler } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import { expect } from 'chai';
 import { incarnation } from './core/identity.ts';
-import { CutPace } from './cut-pace.ts';
+import { CutPace, type CutRequest } from './cut-pace.ts';
 import { limits } from './limits.ts';
 
 const [one, two] = [incarnation('demo-1/a'), incarnation('demo-2/b')];
@@ -12,7 +12,7 @@ describe('CutPace', () => {
   let taken: number[];
   let pace: CutPace;
   let busyShare: number;
-  const ask = (bytes: number, to = one): void =>
+  const ask = (bytes: number, to: CutRequest['to'] = one): void =>
     pace.schedule({
       to,
       takePart: () => {
@@ -58,6 +58,15 @@ describe('CutPace', () => {
     for (let shard = 0; shard < 4; shard++) ask(0);
     await scheduler.advance(0);
     expect(taken).to.deep.equal([0, 0, 0, 0].map(() => scheduler.nowMs()));
+  });
+
+  it('continues for replicas while a backup holds a long part', async () => {
+    for (let shard = 0; shard < 2; shard++) ask(limits.cutBytes * 100, 'backups');
+    await scheduler.advance(60_000);
+    expect(taken).to.have.length(1);
+    ask(limits.cutBytes);
+    await scheduler.advance(slotMs);
+    expect(pace.bytes).to.equal(limits.cutBytes * 101);
   });
 
   it("stops for a replica that doesn't acknowledge, and continues for others", async () => {

@@ -6,14 +6,20 @@
  *   rises while the thread has idle time, and falls while it has none.
  * - Unacknowledged bytes. Without this limit, parts would pile up if the network or a replica is
  *   slow, and this node would run out of memory.
+ *
+ * A backup can wait minutes for its store, so its parts never block those of replicas. The memory
+ * for gRPC calls counts its messages.
  */
 
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { Incarnation } from './core/identity.ts';
 import { limits } from './limits.ts';
 
+/** A replica, or all backups together. */
+type CutReceiver = Incarnation | 'backups';
+
 export interface CutRequest {
-  readonly to: Incarnation;
+  readonly to: CutReceiver;
   /**
    * Takes the part and returns its bytes. Undefined: the shard is busy, and `take` is called again.
    */
@@ -34,7 +40,7 @@ export interface CutPaceOptions {
 export class CutPace {
   readonly #options: CutPaceOptions;
   readonly #waiting: CutRequest[] = [];
-  readonly #unacknowledged = new Map<Incarnation, number>();
+  readonly #unacknowledged = new Map<CutReceiver, number>();
   #bytes = 0;
   #bytesPerSecond: number = limits.cutBytesPerSecondMin;
   #bytesPerSecondMax: number = limits.cutBytesPerSecondMax;
@@ -64,13 +70,13 @@ export class CutPace {
   }
 
   /** Counts a part that is about to be sent. The caller must call `release` later. */
-  hold(to: Incarnation, bytes: number): void {
+  hold(to: CutReceiver, bytes: number): void {
     this.#unacknowledged.set(to, (this.#unacknowledged.get(to) ?? 0) + bytes);
     this.#bytes += bytes;
   }
 
   /** The part is acknowledged, rejected or given up. */
-  release(to: Incarnation, bytes: number): void {
+  release(to: CutReceiver, bytes: number): void {
     const left = (this.#unacknowledged.get(to) ?? 0) - bytes;
     if (left > 0) this.#unacknowledged.set(to, left);
     else this.#unacknowledged.delete(to);
@@ -89,8 +95,11 @@ export class CutPace {
   /** Returns the first request whose replica has acknowledged enough, or -1. */
   #nextIndex(): number {
     const { bytesMax } = this.#options;
-    if (this.#bytes >= bytesMax) return -1;
-    return this.#waiting.findIndex(({ to }) => (this.#unacknowledged.get(to) ?? 0) < bytesMax / 2);
+    const bytesOf = (to: CutReceiver): number => this.#unacknowledged.get(to) ?? 0;
+    if (this.#bytes - bytesOf('backups') >= bytesMax) return -1;
+    return this.#waiting.findIndex(({ to }) =>
+      to === 'backups' ? this.#bytes < bytesMax : bytesOf(to) < bytesMax / 2,
+    );
   }
 
   #takeDue(): void {
