@@ -3,6 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
+import { CatchUp } from './catch-up.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
 import { compareSamples } from './compare-samples.ts';
 import { connectSource } from './connect-source.ts';
@@ -10,7 +11,7 @@ import type { CutOver } from './cut-over.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
-import { cutOverSilenceMs, lagBytesMax, offsetPollMs, pauseMs, progressMs } from './limits.ts';
+import { cutOverSilenceMs, offsetPollMs, pauseMs, progressMs } from './limits.ts';
 import { harmsOtherMasters } from './replicated-keys.ts';
 import type { ReplicationLink } from './replication-link.ts';
 import { SentinelWatch, sentinelChannel } from './sentinel-watch.ts';
@@ -55,8 +56,10 @@ export async function followServer(
   progress.phase = 'following';
   const isEnding = new AbortController();
   const signal = AbortSignal.any([options.signal, isEnding.signal]);
-  const measuring = measureLag(source, stream, { progress, signal });
-  const takingOver = takeOver({ ...options, address, source, cluster, stream, progress, signal });
+  const catchUp = new CatchUp();
+  const following = { ...options, address, source, cluster, stream, progress, catchUp, signal };
+  const measuring = measureLag(following);
+  const takingOver = takeOver(following);
   try {
     await Promise.race([applyCommands(link, stream, options), measuring, takingOver]);
   } finally {
@@ -118,11 +121,7 @@ async function applyCommands(
   }
 }
 
-async function measureLag(
-  source: RedisConnection,
-  stream: StreamWriter,
-  { progress, signal }: { readonly progress: SourceProgress; readonly signal: AbortSignal },
-): Promise<void> {
+async function measureLag({ source, stream, progress, catchUp, signal }: TakeOver): Promise<void> {
   for (;;) {
     const forgetLag = setTimeout(() => {
       progress.lagBytes = undefined;
@@ -130,6 +129,7 @@ async function measureLag(
     const offset = await readOffset(source).finally(() => clearTimeout(forgetLag));
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
+    catchUp.addSample({ nowMs: performance.now(), offset, applied: stream.applied });
     await wait(offsetPollMs, undefined, { signal });
   }
 }
@@ -144,14 +144,13 @@ interface TakeOver {
   readonly cluster: RedisConnection;
   readonly stream: StreamWriter;
   readonly progress: SourceProgress;
+  readonly catchUp: CatchUp;
 }
 
 /** Pauses writes at the source, waits for the last one, and compares some keys. */
 async function takeOver(options: TakeOver): Promise<void> {
   const { address, source, cluster, stream, progress, cutOver, signal, report, writer } = options;
-  while (progress.lagBytes === undefined || progress.lagBytes > lagBytesMax) {
-    await wait(offsetPollMs, undefined, { signal });
-  }
+  while (!options.catchUp.isClose) await wait(offsetPollMs, undefined, { signal });
   await cutOver.isWanted;
   // A dead link or a backlog must not prolong the pause.
   await awaitWrites(options);

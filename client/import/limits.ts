@@ -53,6 +53,8 @@ export const reconnectsMax = 120;
 export const offsetPollMs = 500;
 /** The cluster can take over when it lacks at most so many bytes of commands. */
 export const lagBytesMax = 1024 * 1024;
+/** It also can with a lag of this time that no longer shrinks. Longer: writes of applications pause longer. */
+export const steadyLagMsMax = 10_000;
 /** Time without writes at the source from the take-over on. Meanwhile, all clients must change. */
 export const pauseMs = 600_000;
 /** Time for attempts to renew or end this pause. Longer: Kubernetes kills the pod of a deleted import before its message. */
