@@ -152,7 +152,7 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
       findings.apiErrors,
     ].some((names) => names.length > 0)
   ) {
-    return newCondition('Progressing', 'Blocked');
+    return newCondition('Progressing', 'Blocked', specProblemText(context) || undefined);
   }
   if (findings.beingDeleted.length > 0) {
     return newCondition(

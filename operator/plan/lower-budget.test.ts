@@ -51,6 +51,7 @@ describe('a spec that leaves less memory for data', () => {
       await world.settle();
       expect(world.eventReasons()).not.to.include('ReplacingNode');
       expect(world.reasonOf('Ready')).to.equal('ConfigurationInvalid');
+      expect(world.condition('Progressing')?.message).to.contain('the data needs 482Mi');
       expect(world.condition('ConfigurationValid')?.message).to.match(
         /from 491Mi to \d+Mi, and the data needs 482Mi: raise/,
       );
