@@ -26,6 +26,10 @@ describe('the tests of a change', () => {
     expect(selectTests(sources, ['client/mod.ts'])).to.deep.equal(['bench/client.test.ts']);
   });
 
+  it('include the test beside a changed file', () => {
+    expect(selectTests(sources, ['bench/client.ts'])).to.deep.equal(['bench/client.test.ts']);
+  });
+
   it('include changed tests, but not removed ones', () => {
     const changed = ['proto/slots.test.ts', 'proto/removed.test.ts', 'README.md'];
     expect(selectTests(sources, changed)).to.deep.equal(['proto/slots.test.ts']);

@@ -1,6 +1,6 @@
 /**
  * `npm run test:quick`: checks only what differs from the main branch. Lints the changed files,
- * checks all types, and runs the tests that import a changed file or one of its importers.
+ * checks all types, and runs the tests that are beside a changed file, or import it or one of its importers.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -38,6 +38,8 @@ export function selectTests(sources: Sources, changed: readonly string[]): strin
     last = last.flatMap((file) => importers.get(file) ?? []).filter((file) => !affected.has(file));
     for (const file of last) affected.add(file);
   }
+  // Tests of commands reach their file only through a server.
+  for (const file of changed) affected.add(file.replace(/\.ts$/, '.test.ts'));
   return [...affected].filter((file) => isTest(file) && sources.has(file)).sort();
 }
 
