@@ -51,6 +51,8 @@ export const reconnectMs = 500;
 export const reconnectsMax = 120;
 /** Time between two measurements of the distance from a live source. */
 export const offsetPollMs = 500;
+/** Commands that are received while the cluster applies earlier ones. Fewer: an import keeps up with fewer writes. */
+export const readAheadBytes = 1024 * 1024;
 /** The cluster can take over when it lacks at most so many bytes of commands. */
 export const lagBytesMax = 1024 * 1024;
 /** It also can with a lag of this time that no longer shrinks. Longer: writes of applications pause longer. */

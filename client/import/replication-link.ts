@@ -2,13 +2,14 @@
  * Receives the data of a live server as its replica: first an RDB file, then all commands that change
  * the data. If the connection breaks, it continues behind the last command.
  */
+import { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection, ServerStream } from '../redis/redis-connection.ts';
 import { ProtocolError, ReplyError, ReplyParser } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
 import { connectSource } from './connect-source.ts';
-import { acknowledgeMs, reconnectMs, reconnectsMax } from './limits.ts';
+import { acknowledgeMs, readAheadBytes, reconnectMs, reconnectsMax } from './limits.ts';
 
 interface LinkOptions {
   readonly timeoutMs: number;
@@ -116,7 +117,12 @@ export class ReplicationLink implements AsyncDisposable {
   async *#receive(): AsyncGenerator<readonly ReplicatedCommand[]> {
     const parser = new ReplyParser();
     let end = this.#received;
-    for await (const chunk of this.#reader?.remaining() ?? []) {
+    // Each batch costs some commits and round trips. So the next one gathers meanwhile.
+    const chunks: AsyncIterable<Buffer> = Readable.from(this.#reader?.remaining() ?? [], {
+      objectMode: false,
+      highWaterMark: readAheadBytes,
+    });
+    for await (const chunk of chunks) {
       parser.push(chunk);
       end += chunk.length;
       const commands: ReplicatedCommand[] = [];
