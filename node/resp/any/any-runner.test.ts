@@ -1,3 +1,4 @@
+import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { readReply, runCommand } from '../../server/testing/expect-replies.ts';
@@ -167,16 +168,23 @@ describe('the port any', () => {
         subscriber.command('SUBSCRIBE', 'c').command('SSUBSCRIBE', 'c');
         for (let index = 0; index < 2; index++) await readReply(subscriber);
       }
+      // The report of a later subscription shows that the leader knows the counts of all nodes.
+      await using probes = new AsyncDisposableStack();
+      for (const port of ports) {
+        await runCommand(probes.use(await RawClient.connect(port)), 'SUBSCRIBE', 'probe');
+      }
+      const probe = 'return redis.call("PUBLISH", "probe", "x")';
+      while ((await runCommand(client, 'EVAL', probe, '1', 'key1')) !== 3) await wait(10);
       await client.expect(['PUBLISH', 'c', 'plain'], ':3\r\n');
       await client.expect(['SPUBLISH', 'c', 'sharded'], ':3\r\n');
       await client.expect(
         ['EVAL', 'return redis.call("PUBLISH", "c", "x")', '1', 'key1'],
-        ':1\r\n',
+        ':3\r\n',
       );
       await client.expect(['MULTI'], '+OK\r\n');
       await client.expect(['SET', 'key1', '1'], '+QUEUED\r\n');
       await client.expect(['PUBLISH', 'c', 'multi'], '+QUEUED\r\n');
-      await client.expect(['EXEC'], '*2\r\n+OK\r\n:1\r\n');
+      await client.expect(['EXEC'], '*2\r\n+OK\r\n:3\r\n');
       let received = 0;
       for (const subscriber of subscribers) {
         subscriber.command('PING');
