@@ -24,7 +24,7 @@ import {
   waitingChunksOf,
 } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
-import type { CallMemory, CallShare, Cuttable } from './call-memory.ts';
+import type { CallMemory, CallShare } from './call-memory.ts';
 import { CallRefusal } from './call-refusal.ts';
 import { attachShare } from './held-calls.ts';
 import {
@@ -48,7 +48,9 @@ interface CallInside extends Call {
   decompressAndMaybePush?: (entry: { readonly compressedMessage: Buffer }) => Promise<void>;
 }
 
-interface CallShape extends AnswerConnection, Pick<Cuttable, 'patienceMs'> {
+interface CallShape extends AnswerConnection {
+  /** How long its client can leave an answer unread, until the call has a status. Default: `clientPatienceMs`. */
+  readonly readingMs?: number | undefined;
   readonly messageBytesMax: number;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
@@ -84,7 +86,7 @@ export function refuseCall(call: Call, error: OperationError): ServerInterceptin
 export function boundCall(
   call: Call,
   memory: CallMemory,
-  { messageBytesMax, requestStream, responseStream, patienceMs, ...connection }: CallShape,
+  { messageBytesMax, requestStream, responseStream, readingMs, ...connection }: CallShape,
 ): CallRefusal {
   const { stream, metadata, decoder } = insideOf(call);
   const refusal = new CallRefusal(call, stream);
@@ -94,11 +96,13 @@ export function boundCall(
   const waitingBytes =
     stream.readableLength + waitingChunksOf(stream).length * limits.chunkObjectBytes;
   const streamBytes = (Number(requestStream) + Number(responseStream)) * callStreamBytes;
+  // The handler of a single request only starts when the client has ended its side of the call.
+  const lacksRequest = (): boolean =>
+    requests.isBegun || (!requestStream && stream.state.remoteClose === 0);
   const share = memory.openCall(bytesOf(metadata) + streamBytes + waitingBytes, {
-    patienceMs,
+    patienceMs: () => (stream.headersSent && !stream.writableEnded ? readingMs : undefined),
     waitsForClient: () =>
-      stream.writableLength > 0 ||
-      (refusal.isRefused ? !refusal.waitsForAnswers : requests.isBegun),
+      stream.writableLength > 0 || (refusal.isRefused ? !refusal.waitsForAnswers : lacksRequest()),
     cutOff: () => {
       resetStream(stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       watchUnsent();

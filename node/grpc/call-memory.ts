@@ -20,8 +20,8 @@ import {
 
 /** What `CallMemory` needs from a call. */
 export interface Cuttable {
-  /** How long it can wait for its client while there is room. Default: `clientPatienceMs`. */
-  readonly patienceMs?: number | undefined;
+  /** Returns how long it can now wait for its client while there is room. Default: `clientPatienceMs`. */
+  patienceMs?(): number | undefined;
   /** True if the client hasn't finished its request or hasn't read its answer. */
   waitsForClient(): boolean;
   /** Ends the call at once and frees its memory. */
@@ -190,7 +190,7 @@ export class CallShare {
   }
 
   get patienceMs(): number {
-    return (this.#call.patienceMs ?? clientPatienceMs) + this.#bytes / callBytesPerMsMin;
+    return (this.#call.patienceMs?.() ?? clientPatienceMs) + this.#bytes / callBytesPerMsMin;
   }
 
   get waitsForClient(): boolean {

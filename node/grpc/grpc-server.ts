@@ -172,7 +172,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
           messageBytesMax,
           requestStream,
           responseStream,
-          patienceMs: path === BackupService.readShard.path ? backupPatienceMs : undefined,
+          readingMs: path === BackupService.readShard.path ? backupPatienceMs : undefined,
           closeConnection: () => session && sockets.get(session)?.destroy(),
           countUnsent: session && unsentCounters.get(session),
         });

@@ -193,6 +193,8 @@ export const clientPatienceMs = 30_000;
 export const callBytesPerMsMin = 64;
 /** The time for a backup. It reads nothing while it uploads a part, which can take five minutes. */
 export const backupPatienceMs = 330_000;
+/** The longest time of a timer, about 25 days. A call with a longer time-out has no deadline in the node. */
+export const callTimeoutSecondsMax = 2_147_483;
 /** Node.js drops the unsent answer of an ended call within this time, unless its socket is full. Then it counts again. */
 export const droppedAnswerMs = 20;
 /** After this time, the connection of such an answer is closed. Less would hit clients on slow networks. */

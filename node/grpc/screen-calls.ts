@@ -1,6 +1,6 @@
 /** Protects grpc-js from calls that it can't handle. They need no login, because it fails before the interceptors. */
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import { sharedReadRatioMax } from './limits.ts';
+import { callTimeoutSecondsMax, sharedReadRatioMax } from './limits.ts';
 import { RefusedCalls } from './refused-calls.ts';
 
 /** grpc-js would make a buffer for each comma in a header that ends with `-bin`, and log each invalid name. */
@@ -27,6 +27,7 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
       const value = headers[name];
       if (typeof value === 'string' && validValue.test(value)) used[name] = value;
     }
+    if (isTooLong(String(used['grpc-timeout']))) delete used['grpc-timeout'];
     try {
       for (const listener of listeners) listener.call(server, stream, used);
     } catch (fault) {
@@ -35,6 +36,15 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
     }
     refused.watchStream(stream);
   });
+}
+
+/** A time-out has at most eight digits, so it can't be too long with a smaller unit. */
+const secondsOfUnit: Readonly<Record<string, number>> = { H: 3600, M: 60, S: 1 };
+
+/** grpc-js keeps only 32 bits of the milliseconds, so it would end such a call too early. */
+function isTooLong(timeout: string): boolean {
+  const seconds = Number.parseInt(timeout, 10) * (secondsOfUnit[timeout.slice(-1)] ?? 0);
+  return seconds > callTimeoutSecondsMax;
 }
 
 /** A frame shares the buffer of a whole read, but only its own bytes count as memory of its call. */
