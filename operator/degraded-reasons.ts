@@ -72,7 +72,8 @@ export const degradedReasons = {
   },
   NodesUnhealthy: {
     status: true,
-    meaning: 'Pods fail, do not start, reach no leader, or have not been ready for a minute.',
+    meaning:
+      'Pods fail, do not start, reach no leader, or are not ready and have loaded hardly any data for a minute.',
     action: 'Check the pods in the message with `kubectl describe pod` and `kubectl logs`.',
   },
   NodesCutOff: {

@@ -12,16 +12,18 @@ describe('the figures of a cluster', () => {
   let world: World;
   let collector: FiguresCollector;
   let changes = 0;
+  let nowMs: number;
   const answers = new Map<string, Partial<NodeFigures>>();
   beforeEach(async () => {
     world = await World.start();
     world.create({ resources: { requests: { cpu: '250m' }, limits: { memory: '1Gi', cpu: '2' } } });
     await world.settle();
     answers.clear();
+    nowMs = 1000;
     collector = new FiguresCollector({
       tools: {
         history: world.tools.history,
-        nowMs: () => 1000,
+        nowMs: () => nowMs,
         fetchFigures: async ({ node }) => {
           const answer = answers.get(node);
           if (answer === undefined) return undefined;
@@ -77,6 +79,28 @@ describe('the figures of a cluster', () => {
     expect(await explain(0.5)).to.equal('demo-1: not ready for more than a minute');
     expect(await explain(1)).to.match(/^demo-1: .* its memory is full.* resources\.limits\.memory/);
     expect(world.condition('MemoryFull')?.message).to.include('memory budget of demo-1 is left');
+  });
+
+  it('show that a slow start is no fault while the node loads further data', async () => {
+    world.kubernetes.broken.add('demo-1');
+    await world.settle();
+    const judge = async (memoryUsed: number | undefined) => {
+      world.offsetMs += 0.6 * limits.unhealthyAfterMs;
+      nowMs = world.tools.nowMs();
+      if (memoryUsed === undefined) answers.clear();
+      else answers.set('demo-1', { memoryUsed });
+      await world.reconcile({ figures: await collect() });
+      return world.reasonOf('Degraded');
+    };
+    await judge(0);
+    for (const used of [0.1, undefined, 0.2, 0.3, 0.1]) {
+      expect(await judge(used), `${used}`).to.equal('NoFault');
+      expect(world.reasonOf('Progressing')).to.equal('StartingNodes');
+    }
+    expect(await judge(0.31), 'a repeated copy').to.equal('NodesUnhealthy');
+    changes = 0;
+    expect([await judge(0.4), changes]).to.deep.equal(['NoFault', 1]);
+    expect(await judge(1), 'full memory').to.equal('NodesUnhealthy');
   });
 
   it('name the failing disk of a node that does not become ready', async () => {

@@ -17,6 +17,7 @@ import { cpuCoresOf } from './plan/pod-cpu.ts';
 import { isReady, isStarting } from './plan/pod-health.ts';
 import { ledShards } from './plan/serving-copies.ts';
 import { estimateShardBytes } from './plan/shard-sizes.ts';
+import { startPatienceMs, trackStarts } from './plan/start-progress.ts';
 import { targetOf } from './query-node.ts';
 import { asCluster } from './rdbcluster.ts';
 import type { Figures, NodeLoad, ShardLoad, Tools } from './reconcile-context.ts';
@@ -94,6 +95,7 @@ export class FiguresCollector {
     const led = ledShards(observed);
     const nodes = new Map<string, NodeLoad>();
     const shards = new Map<number, ShardLoad>();
+    const startingMemory = new Map<string, number>();
     const fullStartingNodes = new Set<string>();
     const failingStartingNodes = new Set<string>();
     const isolatedNodes = new Set<string>();
@@ -104,6 +106,7 @@ export class FiguresCollector {
       if (answer === undefined) return;
       if (answer.isIsolated === true) isolatedNodes.add(name);
       if (!isReady(pod)) {
+        startingMemory.set(name, answer.memoryUsed);
         if (memoryLevel(answer.memoryUsed) === 'full') fullStartingNodes.add(name);
         if (answer.isDiskFailing === true) failingStartingNodes.add(name);
         return;
@@ -115,11 +118,18 @@ export class FiguresCollector {
       }
     });
     const isWhole = shards.size === led.size && led.size > 0;
+    const before = this.of(keyText(key));
+    const nowMs = tools.nowMs();
     return {
-      collectedMs: tools.nowMs(),
+      collectedMs: nowMs,
       shards: isWhole ? shards : undefined,
-      estimatedBytes: estimateShardBytes(observed, shards, this.of(keyText(key))),
+      estimatedBytes: estimateShardBytes(observed, shards, before),
       nodes,
+      startProgress: trackStarts(observed, {
+        before: before?.startProgress,
+        startingMemory,
+        nowMs,
+      }),
       fullStartingNodes,
       failingStartingNodes,
       isolatedNodes,
@@ -150,6 +160,9 @@ function statusText(figures: Figures | undefined): string {
   const data = sumShards(shards);
   const amounts = data === undefined ? '' : `${roundFigure(data.keys)} ${roundFigure(data.bytes)}`;
   const unready = [...fullStartingNodes, ...[...isolatedNodes].map((node) => `${node} isolated`)];
+  for (const [pod, progress] of figures.startProgress ?? []) {
+    if (startPatienceMs(progress, figures.collectedMs) > 0) unready.push(`${pod} advances`);
+  }
   const disks = nodesWithFailingDisks(figures).map((node) => `${node} disk`);
   return [amounts, memoryText(nodes), ...levels, ...disks, ...unready.sort()].join();
 }

@@ -175,6 +175,11 @@ export const limits = {
   backupAwaitsLoginsMs: 600_000,
   /** A pod that is not ready for this long has a fault. Before that, it may just be starting. */
   unhealthyAfterMs: 60_000,
+  /**
+   * That time begins again when a starting node has filled this much more of its memory for data. More: slow
+   * copies count as a fault. Less: the writes of clients can hide a node that is stuck with one shard.
+   */
+  startProgressShare: 0.02,
   /** A ready node is stalled if it lacks copies for this long, plus the time of its data at `slowCopyBytesPerSecond`. */
   stalledAfterMs: 300_000,
   /** Far below the usual speed of copies, so that a busy node doesn't count as stalled. */

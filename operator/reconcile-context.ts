@@ -15,6 +15,7 @@ import type { Acceptance } from './plan/data-loss-acceptance.ts';
 import type { AwaitedVolumes } from './plan/plan-recovery.ts';
 import type { Replacement } from './plan/plan-replacement.ts';
 import type { NodeFault } from './plan/pod-health.ts';
+import type { StartProgress } from './plan/start-progress.ts';
 import type { WantedPlacement } from './plan/wanted-placement.ts';
 import type { AutoscalingStatus, Failover, RDbCluster } from './rdbcluster.ts';
 import type { Resolved } from './resolve-spec.ts';
@@ -61,6 +62,8 @@ export interface Figures {
   readonly nodes: ReadonlyMap<string, NodeLoad>;
   /** Nodes whose memory is full before they are ready. */
   readonly fullStartingNodes?: ReadonlySet<string>;
+  /** Of the nodes that are not ready yet, by the UID of their pod. */
+  readonly startProgress?: ReadonlyMap<string, StartProgress>;
   /** Nodes whose disk fails before they are ready. */
   readonly failingStartingNodes?: ReadonlySet<string>;
   /** Nodes that reach no leader, although leaders serve. */

@@ -14,6 +14,7 @@ import type { ObservedNode } from '../observe-cluster.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
 import { isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
+import { startPatienceMs } from '../plan/start-progress.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { adviseOnDamage, explainClaim } from './explain-claim.ts';
 
@@ -115,6 +116,14 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   if (uncertain === 'late' && context.figures?.fullStartingNodes?.has(pod.metadata.name)) {
     const advice = "If its copies don't fit, raise resources.limits.memory";
     return { reason: 'NodesUnhealthy', text: `${text}, and its memory is full. ${advice}` };
+  }
+  const leftMs = startPatienceMs(
+    context.figures?.startProgress?.get(pod.metadata.uid ?? ''),
+    nowMs,
+  );
+  if (leftMs > 0) {
+    requestRecheck(findings, leftMs);
+    return undefined;
   }
   const warnings = await tools.listWarnings({ kind: 'Pod', ...keyOf(pod) });
   const made = Date.parse(pod.metadata.creationTimestamp ?? '') || 0;
