@@ -79,6 +79,8 @@ export const soakLimits = {
   erraticCommandsMax: 40,
   /** Longest life of its connection. So some end before their replies, and some after them. */
   erraticStayMs: 20,
+  /** Chunks of up to 64 KiB on a delayed link. They are about as much as the largest window of TCP. */
+  delayedChunksMax: 128,
   /** Number of printed violations of one kind. Further ones are only counted. */
   violationsShown: 5,
 } as const;

@@ -13,6 +13,7 @@ import type { EvictionPolicy } from '@r-db/proto/eviction-policies.ts';
 import type { Member, ShardLeaseContent } from '@r-db/proto/leases.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import type { AttackTask } from './attack.ts';
+import { startDelayedNetwork } from './delayed-network.ts';
 import { Findings } from './findings.ts';
 import { soakLimits } from './limits.ts';
 import { peakResidentBytes } from './node-memory.ts';
@@ -30,12 +31,16 @@ export interface LocalSoakOptions {
   readonly collections: boolean;
   /** Whether nodes store their data. Then the faults include outages of all nodes. */
   readonly persistence: boolean;
+  /** Whether nodes that store their data confirm a write only after its sync. */
+  readonly syncsAlways: boolean;
+  /** Delay of the slowest link between nodes, in each direction. */
+  readonly delayMs: number;
   readonly print: (line: string) => void;
 }
 
 /** Returns the number of violations. */
 export async function soakLocalCluster(options: LocalSoakOptions): Promise<number> {
-  const { seed, threads, persistence, print } = options;
+  const { seed, threads, persistence, delayMs, print } = options;
   const memoryLimitBytes =
     soakLimits.nodeMemoryBytes + (threads - 1) * soakLimits.threadMemoryBytes;
   const random = seededRandom(seed);
@@ -51,6 +56,7 @@ export async function soakLocalCluster(options: LocalSoakOptions): Promise<numbe
   await using data = persistence
     ? await mkdtempDisposable(join(tmpdir(), 'rdb-soak-data-'))
     : undefined;
+  await using network = delayMs > 0 ? await startDelayedNetwork(ports, delayMs) : undefined;
   await using cluster = await startLocalCluster({
     ports,
     threads,
@@ -59,7 +65,9 @@ export async function soakLocalCluster(options: LocalSoakOptions): Promise<numbe
     compresses: options.compresses,
     whenFull: options.whenFull,
     inMemoryCgroups: noCgroup === undefined,
+    settings: options.syncsAlways ? { RDB_DATA_SYNC: 'Always' } : {},
     environment: process.env,
+    nodeOptions: () => network?.nodeOptions ?? [],
     onLine: (node, line) => appendFileSync(logFile, `${node} ${line}\n`),
     onDeath: (node, how) => {
       if (!expected.delete(node)) findings.add('a node ended without a fault', `${node}: ${how}`);

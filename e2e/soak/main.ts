@@ -17,6 +17,8 @@ const usage = `npm run soak -- [options]: finds out what stops a cluster
   --evict P     full nodes evict keys, by the policy EvictLRU, EvictLFU or EvictTTL
   --collections clients also write queues, hashes, sorted sets and streams; not with --evict
   --persistence nodes store their data, and are also killed all at once
+  --sync        with --persistence: nodes sync each write before they confirm it
+  --delay MS    links between nodes have unequal delays up to this, in each direction (0)
   --help        this
 `;
 
@@ -40,6 +42,8 @@ async function main(): Promise<number> {
       evict: { type: 'string' },
       collections: { type: 'boolean', default: false },
       persistence: { type: 'boolean', default: false },
+      sync: { type: 'boolean', default: false },
+      delay: { type: 'string', default: '0' },
       help: { type: 'boolean', default: false },
     },
   });
@@ -50,6 +54,7 @@ async function main(): Promise<number> {
   if (values.collections && values.evict !== undefined) {
     throw new RangeError('--collections: leave out --evict, because evicted queues lose jobs');
   }
+  if (values.sync && !values.persistence) throw new RangeError('--sync: add --persistence');
   const options = {
     minutes: readNumber('--minutes', values.minutes, [0, 10_080]),
     seed: readNumber('--seed', values.seed, [0, 2 ** 31]),
@@ -59,6 +64,8 @@ async function main(): Promise<number> {
     whenFull: readPolicy(values.evict),
     collections: values.collections,
     persistence: values.persistence,
+    syncsAlways: values.sync,
+    delayMs: readNumber('--delay', values.delay, [0, 50]),
   };
   printWithTime(
     `soak test: ${options.minutes} minutes, ${options.nodes} nodes, --seed ${options.seed}`,
