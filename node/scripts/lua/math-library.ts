@@ -106,14 +106,15 @@ export const mathLibrary = readOnlyTable({
   huge: Number.POSITIVE_INFINITY,
 });
 
-/** Converts a number to 32 bits as the library does: it rounds, and then drops the higher bits. */
+const doubleBits = new DataView(new ArrayBuffer(8));
+
+/**
+ * Converts a number to 32 bits as Lua BitOp does: the addition rounds it into the low bits of a double.
+ * Above 2^51 that is no remainder. But hash functions reach such numbers, and their results must be those of Redis.
+ */
 function toBits(given: LuaArguments, position: number): number {
-  const value = given.number(position);
-  if (!Number.isFinite(value)) return 0;
-  const floor = Math.floor(value);
-  const rest = value - floor;
-  const isUp = rest > 0.5 || (rest === 0.5 && floor % 2 !== 0);
-  return Number(BigInt.asIntN(32, BigInt(isUp ? floor + 1 : floor)));
+  doubleBits.setFloat64(0, given.number(position) + (2 ** 52 + 2 ** 51));
+  return doubleBits.getInt32(4);
 }
 
 function combine(calculate: (a: number, b: number) => number) {

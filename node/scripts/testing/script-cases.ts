@@ -248,6 +248,8 @@ export const scripts: readonly string[] = [
   'return {math.fmod(7, 3), math.modf(3.7), math.pow(2, 5), math.huge > 1, math.floor(math.pi * 100)}',
   'return math.random() < 1 and math.random(5) <= 5 and math.random(2, 3) >= 2',
   'return {bit.band(255, 15), bit.bor(1, 2), bit.bxor(5, 1), bit.bnot(0), bit.lshift(1, 31), bit.rshift(-1, 28)}',
+  'return {bit.tobit(0.5), bit.tobit(1.5), bit.tobit(-2.5), bit.tobit(2^53 + 6), bit.tobit(-2^52 - 3), bit.tobit(1e300), bit.tobit(1/0), bit.tobit(0/0)}',
+  'local hash = 2166136261 for byte = 97, 122 do hash = bit.tobit(bit.bxor(hash, byte) * 16777619) end return hash',
   'return {bit.tohex(255), bit.tohex(255, 4), bit.tohex(-1, -2), bit.arshift(-8, 1), bit.rol(1, 33), bit.bswap(1)}',
   // JSON.
   'return cjson.encode({1, 2, "x", true, cjson.null})',
