@@ -118,11 +118,15 @@ export class ReplicationLink implements AsyncDisposable {
     const parser = new ReplyParser();
     let end = this.#received;
     // Each batch costs some commits and round trips. So the next one gathers meanwhile.
-    const chunks: AsyncIterable<Buffer> = Readable.from(this.#reader?.remaining() ?? [], {
+    const chunks = Readable.from(this.#reader?.remaining() ?? [], {
       objectMode: false,
       highWaterMark: readAheadBytes,
     });
-    for await (const chunk of chunks) {
+    for await (const first of chunks as AsyncIterable<Buffer>) {
+      // From version 26 on, Node.js doesn't join the gathered chunks.
+      const { readableLength } = chunks;
+      const chunk =
+        readableLength > 0 ? Buffer.concat([first, chunks.read(readableLength)]) : first;
       parser.push(chunk);
       end += chunk.length;
       const commands: ReplicatedCommand[] = [];
