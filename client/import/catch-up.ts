@@ -15,18 +15,30 @@ export interface LagSample {
 }
 
 export class CatchUp {
-  /** It stays true. */
+  /** Whether the backlog of the first copy is as short as it will get. It stays true. */
+  hasCaughtUp = false;
+  /** Whether a pause that began now would be short. */
   isClose = false;
+  /** The speed of the last round. */
+  #bytesPerMs = 0;
   #roundStart: LagSample | undefined;
   #lastRoundMs = Number.POSITIVE_INFINITY;
 
   addSample(sample: LagSample): void {
     const { nowMs, offset, applied } = sample;
-    this.isClose ||= offset - applied <= lagBytesMax;
     this.#roundStart ??= sample;
-    if (applied < this.#roundStart.offset) return;
-    const roundMs = nowMs - this.#roundStart.nowMs;
-    this.isClose ||= this.#lastRoundMs <= roundMs && roundMs <= steadyLagMsMax;
+    if (applied >= this.#roundStart.offset) this.#endRound(this.#roundStart, sample);
+    const lagBytes = offset - applied;
+    const isSpeedRecent = nowMs - this.#roundStart.nowMs <= steadyLagMsMax;
+    const shortPauseBytes = isSpeedRecent ? this.#bytesPerMs * steadyLagMsMax : 0;
+    this.hasCaughtUp ||= lagBytes <= lagBytesMax;
+    this.isClose = lagBytes <= Math.max(lagBytesMax, shortPauseBytes);
+  }
+
+  #endRound(start: LagSample, sample: LagSample): void {
+    const roundMs = sample.nowMs - start.nowMs;
+    this.hasCaughtUp ||= this.#lastRoundMs <= roundMs && roundMs <= steadyLagMsMax;
+    this.#bytesPerMs = (sample.applied - start.applied) / Math.max(roundMs, 1);
     this.#roundStart = sample;
     this.#lastRoundMs = roundMs;
   }

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { RedisConnection } from '../redis/redis-connection.ts';
@@ -19,6 +20,25 @@ describe('the cut-over from several masters', () => {
     await cutOver.ready();
     await cutOver.pause(address, connection);
   }
+
+  it('waits until all lags are short at the same time, before and after its permit', async () => {
+    const one = { host: 'one', port: 1 };
+    const other = { host: 'other', port: 1 };
+    const steps: string[] = [];
+    const cutOver = new CutOver(Promise.resolve(), 2, async () => {
+      steps.push('permit');
+      cutOver.reportLag(one, { isClose: false });
+    });
+    cutOver.reportLag(one, { isClose: false });
+    void Promise.race([cutOver.ready(), cutOver.ready()]).then(() => steps.push('pause'));
+    cutOver.reportLag(other, { isClose: false });
+    for (const master of [one, other, one]) {
+      steps.push(master.host);
+      cutOver.reportLag(master, { isClose: true });
+      await nextTurn();
+    }
+    expect(steps).to.deep.equal(['one', 'other', 'permit', 'one', 'pause']);
+  });
 
   const before = 'run_id:a\r\nrole:master\r\nrdb_changes_since_last_save:5\r\n';
   for (const [event, after, hasHeld] of [

@@ -21,6 +21,9 @@ export class CutOver {
   readonly #waitForPermit: () => Promise<void>;
   #permit: Promise<void> | undefined;
   #others: number;
+  /** Masters whose lag would make the pause long. */
+  readonly #lagging = new Set<RedisAddress>();
+  #onAllClose: (() => void) | undefined;
   /** Masters that may accept no writes. Undefined: the pause is not confirmed. */
   readonly #paused = new Map<RedisAddress, Pause | undefined>();
 
@@ -35,8 +38,29 @@ export class CutOver {
   async ready(): Promise<void> {
     this.countMaster();
     await Promise.all([this.isWanted, this.#allReady.promise]);
-    this.#permit ??= this.#waitForPermit();
+    this.#permit ??= this.#awaitPermit();
     await this.#permit;
+  }
+
+  /** Called after each measurement. The pause only begins while the cluster is close to all masters. */
+  reportLag(master: RedisAddress, { isClose }: { readonly isClose: boolean }): void {
+    if (isClose) this.#lagging.delete(master);
+    else this.#lagging.add(master);
+    if (this.#lagging.size === 0) this.#onAllClose?.();
+  }
+
+  async #awaitPermit(): Promise<void> {
+    await this.#awaitShortLags();
+    await this.#waitForPermit();
+    // The permit can take long.
+    await this.#awaitShortLags();
+  }
+
+  async #awaitShortLags(): Promise<void> {
+    if (this.#lagging.size === 0) return;
+    const allClose = createDeferred();
+    this.#onAllClose = allClose.resolve;
+    await allClose.promise;
   }
 
   /** Called instead of `ready` for a master that has nothing to wait for. */

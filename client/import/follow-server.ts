@@ -121,7 +121,8 @@ async function applyCommands(
   }
 }
 
-async function measureLag({ source, stream, progress, catchUp, signal }: TakeOver): Promise<void> {
+async function measureLag(options: TakeOver): Promise<void> {
+  const { address, source, stream, progress, catchUp, cutOver, signal } = options;
   for (;;) {
     const forgetLag = setTimeout(() => {
       progress.lagBytes = undefined;
@@ -130,6 +131,7 @@ async function measureLag({ source, stream, progress, catchUp, signal }: TakeOve
     progress.commands = stream.commands;
     progress.lagBytes = Math.max(0, offset - stream.applied);
     catchUp.addSample({ nowMs: performance.now(), offset, applied: stream.applied });
+    cutOver.reportLag(address, catchUp);
     await wait(offsetPollMs, undefined, { signal });
   }
 }
@@ -150,7 +152,7 @@ interface TakeOver {
 /** Pauses writes at the source, waits for the last one, and compares some keys. */
 async function takeOver(options: TakeOver): Promise<void> {
   const { address, source, cluster, stream, progress, cutOver, signal, report, writer } = options;
-  while (!options.catchUp.isClose) await wait(offsetPollMs, undefined, { signal });
+  while (!options.catchUp.hasCaughtUp) await wait(offsetPollMs, undefined, { signal });
   await cutOver.isWanted;
   // A dead link or a backlog must not prolong the pause.
   await awaitWrites(options);
