@@ -66,7 +66,7 @@ export const degradedReasons = {
   DiskFailing: {
     status: true,
     meaning:
-      'The volume of a node is full, hangs or is too slow. Other nodes lead its shards, and it returns by itself. Shards without another copy refuse writes.',
+      'The volume of a node is full, returns errors, hangs or is too slow. Other nodes lead its shards, and it returns by itself. Shards without another copy refuse writes.',
     action:
       'Raise persistence.volumeClaim.size if the volume is full. The log of the pod has the reason.',
   },

@@ -9,7 +9,7 @@ export function failingDisksText({ figures, cluster }: Context): string | undefi
   if (names.length === 0) return undefined;
   return (
     `The volumes of ${namesText(names)} (PersistentVolumeClaims ${namesText(names.map(claimOfNode))}) are full, ` +
-    `hang or are too slow. For the reason: kubectl -n ${cluster.metadata.namespace} logs ${names[0]}`
+    `return errors, hang or are too slow. For the reason: kubectl -n ${cluster.metadata.namespace} logs ${names[0]}`
   );
 }
 
