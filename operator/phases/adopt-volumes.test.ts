@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
-import { ApiError } from '../object-api.ts';
+import { ApiError, type View } from '../object-api.ts';
 import { annotations, hashSeedEntry, ownedLabels } from '../object-names.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { World } from '../testing/world.ts';
@@ -75,6 +75,65 @@ describe('the volumes of a deleted cluster', () => {
       expect(seed()).to.equal(first);
     });
   }
+
+  /** Claims that a person makes from snapshots have no annotation. */
+  function unmarkClaims(labels: Readonly<Record<string, string>>): void {
+    for (const { metadata } of world.list(claims)) {
+      world.edit(claims, metadata.name, (claim) => ({
+        ...claim,
+        metadata: { ...claim.metadata, labels, annotations: {} },
+      }));
+    }
+  }
+
+  for (const labels of [{}, ownedLabels('demo', 'node')]) {
+    it(`serve a new one if their claims were restored with ${Object.keys(labels).length} labels`, async () => {
+      await start({ nodes: 4 });
+      const first = seed();
+      unmarkClaims(labels);
+      const uid = await recreate({ nodes: 3 });
+      await expectNothingBegun();
+      expect(advice()).to.contain('first raise nodes to 4');
+      world.editSpec({ nodes: 5 });
+      await expectNothingBegun();
+      annotate(uid);
+      await world.settle();
+      expectContinued(2);
+      expect(seed()).to.equal(first);
+    });
+  }
+
+  it('keep their Secret if a running cluster turns on volumes, and refuses a restored one', async () => {
+    await start();
+    const { data } = world.get(Secret, 'demo-volumes');
+    unmarkClaims({});
+    await recreate({ persistence: { ...persistence, mode: 'Disabled' } });
+    world.api.objects.delete(claims, world.get(claims, 'data-demo-0') as never);
+    world.api.objects.onChange(({ resource, before, after }) => {
+      const name = before?.metadata.name;
+      if (resource === Pod && name === 'demo-1' && !after) world.kubernetes.broken.add(name);
+    });
+    world.editSpec({ persistence });
+    await world.settle();
+    expect(world.list(claims)).to.have.length(3);
+    expect(world.get(Secret, 'demo-volumes').data).to.deep.equal(data);
+  });
+
+  it('get no empty shards while the cache lacks the adopted claims', async () => {
+    await start();
+    unmarkClaims({});
+    annotate(await recreate());
+    await world.reconcile();
+    const view: View = {
+      get: (resource, key) => world.view.get(resource, key),
+      listOfCluster: async (resource, ...rest) =>
+        resource === claims ? [] : await world.view.listOfCluster(resource, ...rest),
+    };
+    await world.reconcile({ view });
+    expect(world.list(Lease)).to.deep.equal([]);
+    await world.settle();
+    expectContinued(2);
+  });
 
   it('serve a new one with their data when a person names them, also a second time', async () => {
     await start();

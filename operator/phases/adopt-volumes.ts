@@ -6,11 +6,18 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { annotationOf, type KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { annotations, objectNames, ordinalOf } from '../object-names.ts';
+import { annotations, nodeName, objectNames, ordinalOf } from '../object-names.ts';
 import { isNewCluster } from '../plan/current-assignments.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import type { StoredCluster } from '../specs/volume-secret.ts';
-import { isForeignClaim, keptClaims, nodeOfClaim } from '../specs/volumes.ts';
+import {
+  asOwnClaim,
+  claimOfNode,
+  isForeignClaim,
+  isOwnClaim,
+  keptClaims,
+  nodeOfClaim,
+} from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
 import { readStoredCluster } from './describe-volumes.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
@@ -25,9 +32,18 @@ export async function adoptVolumes(context: Context): Promise<boolean> {
   const { cluster, observed, resolved, findings } = context;
   const hasBegun = observed.statefulSet !== undefined || !isNewCluster(cluster);
   if (resolved.persistence === undefined || hasBegun) return false;
-  const foreign = keptClaims(observed.claims).filter((claim) => isForeignClaim(cluster, claim));
-  if (foreign.length === 0) return false;
   const stored = await readStoredCluster(context);
+  // Claims from snapshots have neither labels nor an annotation. Only the Secret shows that they have data.
+  const hasPredecessor = stored !== undefined && stored.uid !== cluster.metadata.uid;
+  const uncached = hasPredecessor ? keptClaims(await getUncachedClaims(context)) : [];
+  const foreign = [...keptClaims(observed.claims), ...uncached].filter((claim) =>
+    hasPredecessor ? !isOwnClaim(cluster, claim) : isForeignClaim(cluster, claim),
+  );
+  if (foreign.length === 0) {
+    // Until the cache has the adopted claims, the cluster would look empty.
+    if (uncached.length > 0) requestRecheck(findings, limits.failoverSettledMs);
+    return uncached.length > 0;
+  }
   findings.adoptionAdvice = findObstacle(context, stored, foreign);
   if (stored !== undefined && findings.adoptionAdvice === undefined) {
     await claimVolumes(context, stored, foreign);
@@ -38,6 +54,23 @@ export async function adoptVolumes(context: Context): Promise<boolean> {
   return true;
 }
 
+/** The cache only has claims with labels. This asks for those of all wanted nodes, and then up to the first gap. */
+async function getUncachedClaims({
+  cluster,
+  observed,
+  tools,
+}: Context): Promise<KubernetesObject[]> {
+  const { name: clusterName, namespace } = cluster.metadata;
+  const claims: KubernetesObject[] = [];
+  for (let ordinal = 0; ; ordinal++) {
+    const name = claimOfNode(nodeName(clusterName, ordinal));
+    if (observed.claims.some(({ metadata }) => metadata.name === name)) continue;
+    const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });
+    if (claim !== undefined) claims.push(claim);
+    else if (ordinal >= wantedNodes(cluster)) return claims;
+  }
+}
+
 /** Returns what a person must do before the cluster can use the volumes, or why it never can. */
 function findObstacle(
   { cluster }: Context,
@@ -46,7 +79,7 @@ function findObstacle(
 ): string | undefined {
   const { name, namespace } = cluster.metadata;
   const isOfStored = (claim: KubernetesObject) =>
-    annotationOf(claim, annotations.clusterId) === stored?.uid;
+    [undefined, stored?.uid].includes(annotationOf(claim, annotations.clusterId));
   if (stored === undefined || !foreign.every(isOfStored)) {
     return `No cluster can use it, because Secret ${objectNames(name).volumeSecret} does not describe these volumes`;
   }
@@ -85,12 +118,8 @@ async function claimVolumes(
     message: `The cluster continues with the volumes of the deleted cluster ${uid}`,
     occasion: uid,
   });
-  for (const { metadata, ...claim } of claims) {
-    const marked = { ...metadata.annotations, [annotations.clusterId]: cluster.metadata.uid };
-    await tools.api.replace(PersistentVolumeClaim, {
-      ...claim,
-      metadata: { ...metadata, annotations: marked },
-    });
+  for (const claim of claims) {
+    await tools.api.replace(PersistentVolumeClaim, asOwnClaim(cluster, claim));
   }
   requestRecheck(findings, limits.failoverSettledMs);
 }

@@ -8,7 +8,7 @@ import { objectNames } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import type { PeerSecret } from '../specs/peer-secret.ts';
 import { buildVolumeSecret, readVolumeSecret, type StoredCluster } from '../specs/volume-secret.ts';
-import { isForeignClaim, isOwnClaim, keptClaims } from '../specs/volumes.ts';
+import { claimOfNode, isForeignClaim, isOwnClaim, keptClaims } from '../specs/volumes.ts';
 
 const { Secret } = resourceTypes;
 
@@ -28,11 +28,19 @@ export async function describeVolumes(context: Context, { hashSeed }: PeerSecret
     const before = readVolumeSecret(known);
     // A Secret of somebody else can have this name.
     if (before === undefined) return known;
+    if (before.hashSeed !== hashSeed && !ownsAllClaims(context)) return known;
     const current = isDeepStrictEqual(before, stored)
       ? known
       : await tools.api.replace(Secret, { ...known, data: wanted.data ?? {} });
     return await addOwners(context, current, wanted.metadata.ownerReferences ?? []);
   });
+}
+
+/** A claim without a mark can be a restored one, which needs the old seed. */
+function ownsAllClaims({ cluster, observed }: Context): boolean {
+  const own = observed.claims.filter((claim) => isOwnClaim(cluster, claim));
+  const names = new Set(own.map(({ metadata }) => metadata.name));
+  return observed.nodes.every(({ name }) => names.has(claimOfNode(name)));
 }
 
 /** Later claims need the Secret, too. Kubernetes removes the references to deleted ones. */

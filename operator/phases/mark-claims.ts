@@ -5,10 +5,16 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import { containsJson } from '../canonical-json.ts';
-import { annotations, ownedLabels } from '../object-names.ts';
+import { ownedLabels } from '../object-names.ts';
 import { isReady } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
-import { claimOfNode, isForeignClaim, isOwnClaim, usesVolume } from '../specs/volumes.ts';
+import {
+  asOwnClaim,
+  claimOfNode,
+  isForeignClaim,
+  isOwnClaim,
+  usesVolume,
+} from '../specs/volumes.ts';
 
 const { PersistentVolumeClaim } = resourceTypes;
 
@@ -25,20 +31,13 @@ export async function markClaims(context: Context): Promise<void> {
 
 async function markClaim(context: Context, name: string): Promise<void> {
   const { cluster, tools } = context;
-  const { namespace, uid } = cluster.metadata;
+  const { namespace } = cluster.metadata;
   const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });
   if (claim === undefined || isForeignClaim(cluster, claim)) return;
   const { metadata } = claim;
   const labels = ownedLabels(cluster.metadata.name, 'node');
   // The cache can lag behind.
   if (isOwnClaim(cluster, claim) && containsJson(metadata.labels ?? {}, labels)) return;
-  const marked = {
-    ...claim,
-    metadata: {
-      ...metadata,
-      labels: { ...metadata.labels, ...labels },
-      annotations: { ...metadata.annotations, [annotations.clusterId]: uid },
-    },
-  };
+  const marked = asOwnClaim(cluster, claim);
   await tryWrite(context, marked, () => tools.api.replace(PersistentVolumeClaim, marked));
 }

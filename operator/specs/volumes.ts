@@ -105,6 +105,22 @@ export function isOwnClaim({ metadata }: RDbCluster, claim: KubernetesObject): b
   return annotationOf(claim, annotations.clusterId) === metadata.uid;
 }
 
+/** Returns the claim with the labels and the annotation that the StatefulSet of this cluster would give it. */
+export function asOwnClaim(
+  cluster: RDbCluster,
+  { metadata, ...claim }: KubernetesObject,
+): KubernetesObject {
+  const { name, uid } = cluster.metadata;
+  return {
+    ...claim,
+    metadata: {
+      ...metadata,
+      labels: { ...metadata.labels, ...ownedLabels(name, 'node') },
+      annotations: { ...metadata.annotations, [annotations.clusterId]: uid },
+    },
+  };
+}
+
 /** True if the claim has the data of another cluster, mostly of a deleted one with the same name. */
 export function isForeignClaim({ metadata }: RDbCluster, claim: KubernetesObject): boolean {
   const owner = annotationOf(claim, annotations.clusterId);
