@@ -239,6 +239,14 @@ describe('the volumes of a deleted cluster', () => {
     expectContinued(2);
   });
 
+  it('need a new cluster, and one that turns on persistence later explains that', async () => {
+    await start();
+    annotate(await recreate({ persistence: { ...persistence, mode: 'Disabled' } }));
+    world.editSpec({ persistence });
+    await world.settle();
+    expect(world.condition('Degraded')?.message).to.contain('is created with persistence');
+  });
+
   it('need the same number of shards', async () => {
     await start({ shards: 6 });
     annotate(await recreate({ shards: 8 }));

@@ -43,9 +43,9 @@ function foreignText({ findings: { foreign }, observed, cluster }: Context): str
 
 export function foreignVolumesText({ findings, cluster }: Context): string {
   const { foreignVolumes: names, adoptionAdvice } = findings;
-  const advice = adoptionAdvice === undefined ? '' : `${adoptionAdvice}\n`;
+  const advice = adoptionAdvice ?? 'Only a new cluster that is created with persistence can use it';
   return (
-    `PersistentVolumeClaims ${namesText(names)} have the data of an earlier cluster. ${advice}If nobody needs it: ` +
+    `PersistentVolumeClaims ${namesText(names)} have the data of an earlier cluster. ${advice}\nIf nobody needs it: ` +
     `kubectl -n ${cluster.metadata.namespace} delete pvc ${names.join(' ')}`
   );
 }
