@@ -15,6 +15,7 @@ import { isEquivalent, nextAssignment } from '../plan/assignment-steps.ts';
 import { toPlanNodes, withAssignment } from '../plan/current-assignments.ts';
 import { isNodeNeeded } from '../plan/remaining-nodes.ts';
 import { type Copies, copiesOf } from '../plan/serving-copies.ts';
+import { findUnattendedLeaders } from '../plan/unattended-leaders.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -86,7 +87,7 @@ async function minInSyncOfLeaders(
 export function planAssignmentChanges(context: Context): AssignmentChange[] {
   const { observed, cluster, tools } = context;
   const plan = wantedPlacement(context).assignments;
-  const copies = copiesOf(observed);
+  const unattended = findUnattendedLeaders(context);
   const nodes = new Set(observed.nodes.map(({ name }) => name));
   return [...observed.shards].flatMap(([number, shard]): AssignmentChange[] => {
     const planned = plan[number] ?? [];
@@ -95,8 +96,10 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
     if (content === undefined) return [];
     const problem = assignmentProblem(shard, nodes);
     const { assignment: current } = content;
-    const assignment = mayChangeAssignment(shard, content, copies(number), nodes)
-      ? nextAssignment({ current, planned, copies: copies(number), nodes })
+    const { leader = unattended.get(number), inSync } = copiesOf(observed)(number);
+    const copies = { leader, inSync };
+    const assignment = mayChangeAssignment(shard, content, copies, nodes)
+      ? nextAssignment({ current, planned, copies, nodes })
       : current;
     const unread = shard.content === undefined;
     if (!unread && isEquivalent(assignment, current)) return [];
