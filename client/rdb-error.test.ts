@@ -1,6 +1,10 @@
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { once } from 'node:events';
+import { constants, createServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { ErrorInfo, RetryInfo } from '@r-db/proto/generated/google/rpc/error_details.ts';
 import { Status } from '@r-db/proto/generated/google/rpc/status.ts';
+import { ClusterClient } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { errorFromCall, errorFromOperation, RdbError } from './rdb-error.ts';
@@ -65,6 +69,22 @@ describe('errors of the client', () => {
   for (const [code, about, reason, retryable] of cases) {
     it(`${status[code]} of a ${about.reads ? 'read' : 'write'} ${about.sent ? '' : 'not '}sent is ${reason}`, () => {
       expect(errorFromCall(failure(code), about)).to.include({ reason, retryable });
+    });
+  }
+
+  for (const code of [constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_INTERNAL_ERROR]) {
+    it(`takes a reset with code ${code} for a broken connection`, async () => {
+      await using server = createServer().listen(0, '127.0.0.1');
+      server.on('stream', (stream) => stream.on('error', () => undefined).close(code));
+      await once(server, 'listening');
+      const { port } = server.address() as AddressInfo;
+      const client = new ClusterClient(`127.0.0.1:${port}`, credentials.createInsecure());
+      const error = await new Promise<ServiceError | null>((resolve) => client.stats({}, resolve));
+      client.close();
+      const reasons = [true, false].map(
+        (reads) => error && errorFromCall(error, { reads, sent: true }).reason,
+      );
+      expect(reasons).to.deep.equal(['UNAVAILABLE', 'OUTCOME_UNKNOWN']);
     });
   }
 

@@ -100,7 +100,9 @@ export function errorFromCall(
   if (error.code === status.RESOURCE_EXHAUSTED && error.details.includes('larger than')) {
     return new RdbError('TOO_LARGE', error.details, details);
   }
-  switch (error.code) {
+  // grpc-js reports most resets as INTERNAL, although no node has sent that status.
+  const isReset = error.code === status.INTERNAL && error.details.startsWith('Received RST_STREAM');
+  switch (isReset ? status.UNAVAILABLE : error.code) {
     case status.UNIMPLEMENTED:
       return new RdbError('UNIMPLEMENTED', error.details, details);
     case status.DEADLINE_EXCEEDED:
