@@ -34,7 +34,7 @@ import { adoptVolumes } from './adopt-volumes.ts';
 import { applyStatefulSet, buildNextStatefulSet } from './apply-statefulset.ts';
 import { checkCertificates, checkKeptCertificates } from './check-certificates.ts';
 import { isSeedNeeded, templateOf } from './choose-pod-template.ts';
-import { describeVolumes } from './describe-volumes.ts';
+import { describeVolumes, readStoredCluster } from './describe-volumes.ts';
 import { ensureCertificates } from './ensure-certificates.ts';
 import { ensurePasswords } from './ensure-passwords.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
@@ -183,7 +183,7 @@ async function ensureLeases(context: Context): Promise<void> {
       ensureLease(leaseName, 'Node', lease?.lease.raw, () => buildNodeLease(cluster, ordinal)),
     );
   }
-  const established = isEstablished(context);
+  const established = isEstablished(context) || (await canHaveStoredData(context));
   const { assignments } = wantedPlacement(context);
   for (let shard = 0; shard < observed.shardCount; shard++) {
     const leaseName = shardLeaseName(name, shard);
@@ -200,12 +200,28 @@ async function ensureLeases(context: Context): Promise<void> {
 }
 
 /** True if pods may have run. From then on, a missing shard Lease was deleted. */
-export function isEstablished({ observed, cluster }: Context): boolean {
+function isEstablished({ observed, cluster }: Context): boolean {
   if (observed.statefulSet !== undefined || (cluster.status?.shards?.led ?? 0) > 0) return true;
   if (observed.claims.some((claim) => isOwnClaim(cluster, claim))) return true;
   return [...observed.shards.values()].some(
     ({ content }) => content === undefined || content.epoch > 0,
   );
+}
+
+/**
+ * A stopped cluster can lose all other objects, and its claims can return from snapshots without their marks.
+ * A free Lease would then make the nodes drop their stored copies (rule: free-lease-with-old-copy).
+ */
+async function canHaveStoredData(context: Context): Promise<boolean> {
+  const { cluster, resolved, tools } = context;
+  if (resolved.persistence === undefined) return false;
+  // The status only has an image after all nodes were ready.
+  if (cluster.status?.image !== undefined) return true;
+  const stored = await readStoredCluster(context);
+  const { uid } = cluster.metadata;
+  // After an adoption, the Secret first has the old UID.
+  const hashSeed = tools.history.knownPeerSecret(uid)?.hashSeed;
+  return stored !== undefined && (stored.uid === uid || stored.hashSeed === hashSeed);
 }
 
 async function createLease(context: Context, kind: LeaseKind, lease: NewLease): Promise<void> {
