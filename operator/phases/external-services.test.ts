@@ -68,6 +68,18 @@ describe('access from outside of Kubernetes', () => {
     expect(world.get(resourceTypes.Pod, 'demo-0').metadata.uid).to.equal(pod);
   });
 
+  it('reaches a node that is not ready at its own address, because it can lead shards', async () => {
+    await start({ type: 'NodePort', perNode: true });
+    const names = world
+      .list(resourceTypes.Service)
+      .filter(({ spec }) => spec?.['publishNotReadyAddresses'] === true)
+      .map(({ metadata }) => metadata.name);
+    expect(names).to.have.members([
+      'demo-nodes',
+      ...[0, 1, 2].map((one) => `demo-${one}-external`),
+    ]);
+  });
+
   it('reports a load balancer that gets no address', async () => {
     await start({ type: 'LoadBalancer' });
     const { recheckInMs = Number.POSITIVE_INFINITY } = await world.reconcile();

@@ -112,6 +112,8 @@ function buildExternalService(
   const spec = {
     type: service.type,
     selector,
+    // Redirects name each leader, and a node can lead some shards while it still loads others.
+    ...(podNameLabel in selector ? { publishNotReadyAddresses: true } : {}),
     externalTrafficPolicy: service.externalTrafficPolicy,
     ...(loadBalancerClass === undefined ? {} : { loadBalancerClass }),
     ...(loadBalancerSourceRanges === undefined
