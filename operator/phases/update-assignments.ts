@@ -15,7 +15,7 @@ import { isEquivalent, nextAssignment } from '../plan/assignment-steps.ts';
 import { toPlanNodes, withAssignment } from '../plan/current-assignments.ts';
 import { isNodeNeeded } from '../plan/remaining-nodes.ts';
 import { type Copies, copiesOf } from '../plan/serving-copies.ts';
-import { findUnattendedLeaders } from '../plan/unattended-leaders.ts';
+import { findLeadersOnLostHosts } from '../plan/unready-leaders.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -87,7 +87,7 @@ async function minInSyncOfLeaders(
 export function planAssignmentChanges(context: Context): AssignmentChange[] {
   const { observed, cluster, tools } = context;
   const plan = wantedPlacement(context).assignments;
-  const unattended = findUnattendedLeaders(context);
+  const onLostHosts = findLeadersOnLostHosts(context);
   const nodes = new Set(observed.nodes.map(({ name }) => name));
   return [...observed.shards].flatMap(([number, shard]): AssignmentChange[] => {
     const planned = plan[number] ?? [];
@@ -96,7 +96,7 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
     if (content === undefined) return [];
     const problem = assignmentProblem(shard, nodes);
     const { assignment: current } = content;
-    const { leader = unattended.get(number), inSync } = copiesOf(observed)(number);
+    const { leader = onLostHosts.get(number), inSync } = copiesOf(observed)(number);
     const copies = { leader, inSync };
     const assignment = mayChangeAssignment(shard, content, copies, nodes)
       ? nextAssignment({ current, planned, copies, nodes })

@@ -14,13 +14,13 @@ import { provenImage } from './node-image.ts';
 import { isReady } from './pod-health.ts';
 import { mergeFailovers } from './recent-failovers.ts';
 import { availableShards, copiesOf, findUnderReplicated } from './serving-copies.ts';
-import { findUnattendedLeaders } from './unattended-leaders.ts';
+import { findUnreadyLeaders } from './unready-leaders.ts';
 
 export function buildStatus(context: Context): RDbClusterStatus {
   const { cluster, observed, resolved, findings, nowMs } = context;
   const before = cluster.status ?? {};
   const copies = copiesOf(observed);
-  const led = availableShards(observed, findUnattendedLeaders(context));
+  const led = availableShards(observed, findUnreadyLeaders(context));
   const tooFewInSync = [...led].filter(
     (shard) => copies(shard).inSync.size < resolved.minInSyncReplicas,
   );

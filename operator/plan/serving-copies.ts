@@ -67,19 +67,19 @@ export function ledShards(observed: Observed): ReadonlySet<number> {
 
 /**
  * Like `ledShards`, but it includes shards whose leader ends and hands over to another serving copy.
- * It also includes those of `unattended` leaders.
+ * It also includes those of `unreadyLeaders`.
  * Clients notice no outage then. This is only for the status: plans must not rely on such a leader.
  */
 export function availableShards(
   observed: Observed,
-  unattended: ReadonlyMap<number, string>,
+  unreadyLeaders: ReadonlyMap<number, ObservedNode>,
 ): ReadonlySet<number> {
   const staying = copiesOf(observed);
   const running = findCopies(observed, passesProbe);
   return new Set(
     [...observed.shards.keys()].filter(
       (shard) =>
-        (running(shard).leader !== undefined || unattended.has(shard)) &&
+        (running(shard).leader !== undefined || unreadyLeaders.has(shard)) &&
         staying(shard).inSync.size > 0,
     ),
   );

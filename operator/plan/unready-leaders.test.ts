@@ -24,6 +24,18 @@ async function renewLease(world: World, minutes: number): Promise<void> {
   }
 }
 
+describe('a leader that is not ready, because it still loads other shards', () => {
+  it('counts as available', async () => {
+    await using world = await World.start();
+    world.create({ replicationFactor: 3 });
+    await world.passMinutes(1);
+    world.kubernetes.unresolved.add('demo-0');
+    await renewLease(world, 1);
+    expect(world.cluster.status?.readyNodes).to.equal(2);
+    expect(world.condition('Available')?.status).to.equal('True');
+  });
+});
+
 describe('a leader on a host without a kubelet', () => {
   it('counts as available only while it renews its node Lease', async () => {
     await using world = await World.start();

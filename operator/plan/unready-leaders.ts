@@ -1,0 +1,39 @@
+/**
+ * Finds leaders that serve through the other nodes, although their pods are not ready. Such a node
+ * still loads other shards, or has outlived the kubelet of its host. Its node Lease shows that it runs.
+ */
+import { nodeLeaseDurationSeconds, sameMember } from '@r-db/proto/leases.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
+import type { Context } from '../reconcile-context.ts';
+import { isNodeWaiting, isTerminating, mayRun, passesProbe } from './pod-health.ts';
+
+/** Returns such a leader for each of their shards. */
+export function findUnreadyLeaders(context: Context): ReadonlyMap<number, ObservedNode> {
+  const { observed, nowMs } = context;
+  const leaders = new Map<number, ObservedNode>();
+  for (const node of observed.nodes) {
+    const { pod, lease } = node;
+    if (!mayRun(pod) || passesProbe(pod) || isNodeWaiting(pod)) continue;
+    // Without a kubelet, the deletion of a pod doesn't end its process.
+    if (isTerminating(pod) && !isOnLostHost(context, node)) continue;
+    const { member, podUid, renewTimeMs = 0 } = lease?.content ?? {};
+    const isRenewed = nowMs - renewTimeMs < nodeLeaseDurationSeconds * 1_000;
+    if (member === undefined || podUid !== pod.metadata.uid || !isRenewed) continue;
+    for (const [shard, { content }] of observed.shards) {
+      if (sameMember(content?.leader, member)) leaders.set(shard, node);
+    }
+  }
+  return leaders;
+}
+
+/** Returns the names of those on lost hosts. They never get ready, so their shards must move without that. */
+export function findLeadersOnLostHosts(context: Context): ReadonlyMap<number, string> {
+  const leaders = new Map<number, string>();
+  for (const [shard, node] of findUnreadyLeaders(context)) {
+    if (isOnLostHost(context, node)) leaders.set(shard, node.name);
+  }
+  return leaders;
+}
+
+const isOnLostHost = ({ hosts }: Context, { pod }: ObservedNode): boolean =>
+  hosts.get(pod?.spec?.nodeName ?? '')?.isLost === true;
