@@ -19,6 +19,7 @@ import { isHibernating } from '../plan/judge-hibernation.ts';
 import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { ledShards } from '../plan/serving-copies.ts';
+import { findLeadersOnLostHosts } from '../plan/unready-leaders.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
 import { backupJobName, buildBackupJob } from './backup-job.ts';
 import { backupCondition } from './backup-reasons.ts';
@@ -271,7 +272,8 @@ function findObstacle(
   const { observed } = context;
   if (isHibernating(context)) return 'The cluster hibernates';
   if (lacksRestore(context)) return 'The cluster does not have all keys of spec.restoreFrom yet';
-  if (ledShards(observed).size < observed.shardCount) return 'Some shards have no serving leader';
+  const led = ledShards(observed).union(findLeadersOnLostHosts(context));
+  if (led.size < observed.shardCount) return 'Some shards have no serving leader';
   // Each one deletes incomplete backups, and that of the other is incomplete.
   const other = all.find(
     ({ running, backup }) =>

@@ -47,6 +47,15 @@ describe('a leader on a host without a kubelet', () => {
     expect(world.condition('Available')?.status).to.equal('False');
   });
 
+  it('delays no backup', async () => {
+    await using world = await World.start();
+    await stopKubelet(world, 3);
+    await renewLease(world, 1);
+    world.createBackup({});
+    await world.settle();
+    expect(world.list(resourceTypes.Job)).to.have.length(1);
+  });
+
   for (const copies of [2, 3]) {
     it(`passes its shards on, with ${copies} copies`, async () => {
       await using world = await World.start();
