@@ -7,7 +7,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { expect } from 'chai';
-import { after, before, describe, it } from 'mocha';
+import { after, afterEach, before, describe, it } from 'mocha';
 import { runCommand } from '../cluster/run-command.ts';
 import { nodeHost } from '../support/demo.ts';
 import { testEnvironment } from '../support/environment.ts';
@@ -24,13 +24,14 @@ describe('the README', function () {
   before(async () => {
     await requireOperator();
     // Of an earlier run, if its cluster was kept.
-    await kubectl('delete', 'rdb', 'demo', 'secure', '--ignore-not-found', '--timeout=60s');
+    await deleteClusters();
     const { helm: helmBinary, kube } = testEnvironment();
     tools = mkdtempSync(join(tmpdir(), 'rdb-readme-'));
     makeTool('kubectl', `'${kube}' kubectl`);
     makeTool('helm', `'${helmBinary}'`);
     environment = { ...process.env, PATH: [tools, process.env['PATH']].join(delimiter) };
   });
+  afterEach(deleteClusters);
   after(() => rmSync(tools, { recursive: true }));
 
   it('starts a cluster on this machine in two commands', async () => {
@@ -56,7 +57,6 @@ describe('the README', function () {
     expect(answers).to.match(/demo +3 +3 +12\/12 +Ready/);
     expect(answers).to.match(/demo-shard-0 /);
     expect(answers).to.match(/\nOK\n1\n$/);
-    await kubectl('delete', 'rdb', 'demo', '--timeout=60s');
   });
 
   it('creates a cluster with a password and TLS', async () => {
@@ -69,7 +69,6 @@ describe('the README', function () {
     const read = ['redis-cli', ...options, '-a', password, '-h', nodeHost('default', 'secure', 1)];
     expect(await runCommand([...read, '-p', '6380', 'get', 'a'])).to.equal('1\n');
     rmSync(folder, { recursive: true });
-    await kubectl('delete', 'rdb', 'secure', '--timeout=60s');
   });
 
   it('names files of the checkout to kubectl in the cluster', async () => {
@@ -104,6 +103,10 @@ describe('the README', function () {
     });
   }
 });
+
+async function deleteClusters(): Promise<void> {
+  await kubectl('delete', 'rdb', 'demo', 'secure', '--ignore-not-found', '--timeout=60s');
+}
 
 /** Returns the commands in the nth shell block of a section. */
 function block(section: string, index: number, page = 'README.md'): readonly string[] {

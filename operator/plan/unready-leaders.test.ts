@@ -34,6 +34,19 @@ describe('a leader that is not ready, because it still loads other shards', () =
     expect(world.cluster.status?.readyNodes).to.equal(2);
     expect(world.condition('Available')?.status).to.equal('True');
   });
+
+  it('does not complete the creation of a cluster', async () => {
+    await using world = await World.start();
+    world.kubernetes.unresolved.add('demo-0');
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    await renewLease(world, 0.5);
+    expect(world.cluster.status?.readyNodes).to.equal(2);
+    expect(world.condition('Ready')?.status).to.equal('False');
+    world.kubernetes.unresolved.delete('demo-0');
+    await world.passMinutes(1);
+    expect(world.condition('Ready')?.status).to.equal('True');
+  });
 });
 
 describe('a leader on a host without a kubelet', () => {

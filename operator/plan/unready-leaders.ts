@@ -5,12 +5,15 @@
 import { nodeLeaseDurationSeconds, sameMember } from '@r-db/proto/leases.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
+import { isNewCluster } from './current-assignments.ts';
 import { isNodeWaiting, isTerminating, mayRun, passesProbe } from './pod-health.ts';
 
 /** Returns such a leader for each of their shards. */
 export function findUnreadyLeaders(context: Context): ReadonlyMap<number, ObservedNode> {
-  const { observed, nowMs } = context;
+  const { cluster, observed, nowMs } = context;
   const leaders = new Map<number, ObservedNode>();
+  // New nodes lead just before their probes pass. `kubectl wait` must not return in between.
+  if (isNewCluster(cluster)) return leaders;
   for (const node of observed.nodes) {
     const { pod, lease } = node;
     if (!mayRun(pod) || passesProbe(pod) || isNodeWaiting(pod)) continue;
