@@ -258,7 +258,9 @@ export class LocalCluster implements AsyncDisposable {
     readonly timeoutMs: number;
     readonly signal?: AbortSignal | undefined;
   }): Promise<void> {
-    const limit = deadline(timeoutMs, signal);
+    // After one failure, the other polls must end, too. They would keep the process running.
+    const failed = new AbortController();
+    const limit = AbortSignal.any([deadline(timeoutMs, signal), failed.signal]);
     try {
       const led = this.until(
         (shards) =>
@@ -270,6 +272,7 @@ export class LocalCluster implements AsyncDisposable {
       const up = this.ports.map((ports, ordinal) => this.#nodeReady(ordinal, ports, limit));
       await Promise.all([led, ...up]);
     } catch (error) {
+      failed.abort();
       if (signal?.aborted) throw signal.reason;
       if (error instanceof LocalClusterError) throw error;
       throw new LocalClusterError(

@@ -115,6 +115,16 @@ describe('npm start', function () {
     other.close();
   });
 
+  it('ends if one node fails at its start while another one still starts', async () => {
+    const failOrHang = `if (process.env.RDB_NODE === 'local-0') process.exit(1);
+      await new Promise(() => setInterval(() => {}, 1000));`;
+    const preload = `--import=data:text/javascript,${encodeURIComponent(failOrHang)}`;
+    const port = String(await freeBase(2));
+    const supervisor = run('--nodes', '2', '--port', port, `--node-options=${preload}`);
+    expect(await supervisor.ended).to.equal(1);
+    expect(supervisor.output.text).to.contain('local-0 does not start');
+  });
+
   it('refuses unknown options, and has a help text', async () => {
     const wrong = run('--node', '3');
     expect(await wrong.ended).to.equal(2);
