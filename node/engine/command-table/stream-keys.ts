@@ -16,11 +16,11 @@ function optionOf(argument: Uint8Array): string {
 }
 
 /**
- * Returns the position of the first key, or 0 if there is none. As many IDs as keys follow it. `count`: the number of
- * arguments, including the name.
+ * Returns the position of the first key, or 0 if there is none. As many IDs as keys follow it, so a single word is no key.
+ * `count`: the number of arguments, including the name.
  */
 export function firstStream(count: number, argument: (index: number) => Uint8Array): number {
-  for (let index = 1; index + 1 < count; index++) {
+  for (let index = 1; index + 2 < count; index++) {
     const option = optionOf(argument(index));
     if (option === 'STREAMS') return index + 1;
     const values = optionValues.get(option);

@@ -181,7 +181,7 @@ export function lastKeyOf(thread: Thread, entry: usize, first: u32): i32 {
 
 /** Finds the first key of XREAD and XREADGROUP, as command-table/stream-keys.ts does. */
 function firstStreamOf(thread: Thread): u32 {
-  for (let index: u32 = 1; index + 1 < thread.argc; index++) {
+  for (let index: u32 = 1; index + 2 < thread.argc; index++) {
     const word = optionAt(thread, index);
     if (word == WORD_STREAMS) return index + 1;
     if (word == WORD_GROUP) index += 2;
