@@ -103,6 +103,21 @@ describe('the volumes of a deleted cluster', () => {
     });
   }
 
+  for (const labels of [{}, ownedLabels('demo', 'node')]) {
+    it(`delay a hibernation if their claims were restored with ${Object.keys(labels).length} labels`, async () => {
+      await start();
+      const first = seed();
+      unmarkClaims(labels);
+      const uid = await recreate({ hibernate: true });
+      await expectNothingBegun();
+      world.editSpec({ hibernate: false });
+      annotate(uid);
+      await world.settle();
+      expectContinued(2);
+      expect(seed()).to.equal(first);
+    });
+  }
+
   it('keep their Secret if a running cluster turns on volumes, and refuses a restored one', async () => {
     await start();
     const { data } = world.get(Secret, 'demo-volumes');

@@ -14,12 +14,15 @@ import { annotations } from '../object-names.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
 import type { Context } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
+import { adoptVolumes } from './adopt-volumes.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { updateStoppedVolumes } from './manage-volumes.ts';
 
 /** Returns false if the cluster should not stop, or not yet. */
 export async function hibernate(context: Context, view: View): Promise<boolean> {
   if (!isHibernating(context)) return false;
+  // Only the API server shows claims from snapshots. After a hibernation, the cluster could not adopt them.
+  if (await adoptVolumes(context)) return true;
   const { cluster, observed, findings, tools } = context;
   recordStoppedShards(context);
   // The volumes are unreadable without its hash seed, and no running node could restore that.

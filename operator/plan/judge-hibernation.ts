@@ -30,11 +30,12 @@ function hasPodsWithoutSet({ observed: { statefulSet, nodes } }: Context): boole
 }
 
 /** Only a new cluster adopts volumes or closes its Services for a restore. After a hibernation, it is not new. */
-function awaitsFirstData({ cluster, observed }: Context): boolean {
+function awaitsFirstData({ cluster, observed, findings }: Context): boolean {
   return (
     isNewCluster(cluster) &&
     (cluster.spec.restoreFrom !== undefined ||
       cluster.metadata.annotations?.[annotations.adoptVolumes] !== undefined ||
+      findings.foreignVolumes.length > 0 ||
       keptClaims(observed.claims).some((claim) => isForeignClaim(cluster, claim)))
   );
 }
