@@ -118,6 +118,13 @@ describe('the volumes of a deleted cluster', () => {
     });
   }
 
+  it('stay if their claims were restored, and a smaller cluster has no volumes', async () => {
+    await start({ nodes: 5 });
+    unmarkClaims(ownedLabels('demo', 'node'));
+    await recreate({ persistence: { ...persistence, mode: 'Disabled' } });
+    expect(world.list(claims)).to.have.length(5);
+  });
+
   it('keep their Secret if a running cluster turns on volumes, and refuses a restored one', async () => {
     await start();
     const { data } = world.get(Secret, 'demo-volumes');

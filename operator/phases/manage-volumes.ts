@@ -15,7 +15,7 @@ import { asCluster, type RDbCluster } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import type { Persistence } from '../resolve-spec.ts';
 import { ownerReference } from '../specs/owned-object.ts';
-import { isForeignClaim, keptClaims, nodeOfClaim } from '../specs/volumes.ts';
+import { isForeignClaim, isOwnClaim, keptClaims, nodeOfClaim } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
 
 export async function manageVolumes(context: Context): Promise<void> {
@@ -61,8 +61,10 @@ export async function updateStoppedVolumes(context: Context): Promise<void> {
  * True if the node of this volume has left the cluster for good. Its shards have moved, so the volume
  * has no copy that could ever continue (rule: recover-outside-set).
  */
-function hasLeft({ observed, cluster }: Context, { metadata }: KubernetesObject): boolean {
-  const node = nodeOfClaim(metadata.name);
+function hasLeft({ observed, cluster }: Context, claim: KubernetesObject): boolean {
+  // A claim without a mark can be a restored one, with the data of an earlier cluster.
+  if (!isOwnClaim(cluster, claim)) return false;
+  const node = nodeOfClaim(claim.metadata.name);
   const ordinal = ordinalOf(cluster.metadata.name, node);
   if (ordinal === undefined || ordinal < wantedNodes(cluster)) return false;
   const pods = Number(observed.statefulSet?.spec?.['replicas'] ?? Number.POSITIVE_INFINITY);
