@@ -14,7 +14,7 @@ import { provenImage } from './node-image.ts';
 import { isReady } from './pod-health.ts';
 import { mergeFailovers } from './recent-failovers.ts';
 import { availableShards, copiesOf, findUnderReplicated } from './serving-copies.ts';
-import { findUnreadyLeaders } from './unready-leaders.ts';
+import { countUnreadyCopies, findUnreadyLeaders } from './unready-leaders.ts';
 
 export function buildStatus(context: Context): RDbClusterStatus {
   const { cluster, observed, resolved, findings, nowMs } = context;
@@ -22,7 +22,8 @@ export function buildStatus(context: Context): RDbClusterStatus {
   const copies = copiesOf(observed);
   const led = availableShards(observed, findUnreadyLeaders(context));
   const tooFewInSync = [...led].filter(
-    (shard) => copies(shard).inSync.size < resolved.minInSyncReplicas,
+    (shard) =>
+      copies(shard).inSync.size + countUnreadyCopies(context, shard) < resolved.minInSyncReplicas,
   );
   const underReplicated = findUnderReplicated(observed, copies);
   const generation = cluster.metadata.generation;

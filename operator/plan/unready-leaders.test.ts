@@ -35,6 +35,18 @@ describe('a leader that is not ready, because it still loads other shards', () =
     expect(world.condition('Available')?.status).to.equal('True');
   });
 
+  it('counts as a copy in sync', async () => {
+    await using world = await World.start();
+    world.create({ replicationFactor: 2, minInSyncReplicas: 2 });
+    await world.passMinutes(1);
+    world.kubernetes.unresolved.add('demo-0');
+    await renewLease(world, 0.5);
+    for (const nodes of world.listInSync()) expect(nodes).to.have.length(2);
+    expect(world.reasonOf('Available')).to.equal('ShardsLed');
+    await world.passMinutes(2);
+    expect(world.condition('Available')?.status).to.equal('False');
+  });
+
   it('does not complete the creation of a cluster', async () => {
     await using world = await World.start();
     world.kubernetes.unresolved.add('demo-0');

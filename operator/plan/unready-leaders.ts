@@ -10,23 +10,36 @@ import { isNodeWaiting, isTerminating, mayRun, passesProbe } from './pod-health.
 
 /** Returns such a leader for each of their shards. */
 export function findUnreadyLeaders(context: Context): ReadonlyMap<number, ObservedNode> {
-  const { cluster, observed, nowMs } = context;
   const leaders = new Map<number, ObservedNode>();
-  // New nodes lead just before their probes pass. `kubectl wait` must not return in between.
-  if (isNewCluster(cluster)) return leaders;
-  for (const node of observed.nodes) {
-    const { pod, lease } = node;
-    if (!mayRun(pod) || passesProbe(pod) || isNodeWaiting(pod)) continue;
-    // Without a kubelet, the deletion of a pod doesn't end its process.
-    if (isTerminating(pod) && !isOnLostHost(context, node)) continue;
-    const { member, podUid, renewTimeMs = 0 } = lease?.content ?? {};
-    const isRenewed = nowMs - renewTimeMs < nodeLeaseDurationSeconds * 1_000;
-    if (member === undefined || podUid !== pod.metadata.uid || !isRenewed) continue;
-    for (const [shard, { content }] of observed.shards) {
-      if (sameMember(content?.leader, member)) leaders.set(shard, node);
+  for (const node of findUnreadyNodes(context)) {
+    for (const [shard, { content }] of context.observed.shards) {
+      if (sameMember(content?.leader, node.lease?.content?.member)) leaders.set(shard, node);
     }
   }
   return leaders;
+}
+
+/** Returns how many copies in sync such nodes have of a shard, also as followers. They acknowledge writes. */
+export function countUnreadyCopies(context: Context, shard: number): number {
+  const inSync = context.observed.shards.get(shard)?.content?.inSync ?? [];
+  return findUnreadyNodes(context).filter(({ lease }) =>
+    inSync.some((member) => sameMember(member, lease?.content?.member)),
+  ).length;
+}
+
+function findUnreadyNodes(context: Context): readonly ObservedNode[] {
+  const { cluster, observed, nowMs } = context;
+  // New nodes lead just before their probes pass. `kubectl wait` must not return in between.
+  if (isNewCluster(cluster)) return [];
+  return observed.nodes.filter((node) => {
+    const { pod, lease } = node;
+    if (!mayRun(pod) || passesProbe(pod) || isNodeWaiting(pod)) return false;
+    // Without a kubelet, the deletion of a pod doesn't end its process.
+    if (isTerminating(pod) && !isOnLostHost(context, node)) return false;
+    const { member, podUid, renewTimeMs = 0 } = lease?.content ?? {};
+    const isRenewed = nowMs - renewTimeMs < nodeLeaseDurationSeconds * 1_000;
+    return member !== undefined && podUid === pod.metadata.uid && isRenewed;
+  });
 }
 
 /** Returns the names of those on lost hosts. They never get ready, so their shards must move without that. */
