@@ -2,14 +2,14 @@
  * Receives the data of a live server as its replica: first an RDB file, then all commands that change
  * the data. If the connection breaks, it continues behind the last command.
  */
-import { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection, ServerStream } from '../redis/redis-connection.ts';
 import { ProtocolError, ReplyError, ReplyParser } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
 import { connectSource } from './connect-source.ts';
-import { acknowledgeMs, readAheadBytes, reconnectMs, reconnectsMax } from './limits.ts';
+import { gatherChunks } from './gather-chunks.ts';
+import { acknowledgeMs, reconnectMs, reconnectsMax } from './limits.ts';
 
 interface LinkOptions {
   readonly timeoutMs: number;
@@ -117,16 +117,7 @@ export class ReplicationLink implements AsyncDisposable {
   async *#receive(): AsyncGenerator<readonly ReplicatedCommand[]> {
     const parser = new ReplyParser();
     let end = this.#received;
-    // Each batch costs some commits and round trips. So the next one gathers meanwhile.
-    const chunks = Readable.from(this.#reader?.remaining() ?? [], {
-      objectMode: false,
-      highWaterMark: readAheadBytes,
-    });
-    for await (const first of chunks as AsyncIterable<Buffer>) {
-      // From version 26 on, Node.js doesn't join the gathered chunks.
-      const { readableLength } = chunks;
-      const chunk =
-        readableLength > 0 ? Buffer.concat([first, chunks.read(readableLength)]) : first;
+    for await (const chunk of gatherChunks(this.#reader?.remaining() ?? [])) {
       parser.push(chunk);
       end += chunk.length;
       const commands: ReplicatedCommand[] = [];
