@@ -21,13 +21,13 @@ describe('the cut-over from several masters', () => {
     await cutOver.pause(address, connection);
   }
 
-  it('waits until all lags are short at the same time, before and after its permit', async () => {
+  it('waits until all lags are short at the same time, and then has a fresh permit', async () => {
     const one = { host: 'one', port: 1 };
     const other = { host: 'other', port: 1 };
     const steps: string[] = [];
     const cutOver = new CutOver(Promise.resolve(), 2, async () => {
+      if (!steps.includes('permit')) cutOver.reportLag(one, { isClose: false });
       steps.push('permit');
-      cutOver.reportLag(one, { isClose: false });
     });
     cutOver.reportLag(one, { isClose: false });
     void Promise.race([cutOver.ready(), cutOver.ready()]).then(() => steps.push('pause'));
@@ -37,7 +37,7 @@ describe('the cut-over from several masters', () => {
       cutOver.reportLag(master, { isClose: true });
       await nextTurn();
     }
-    expect(steps).to.deep.equal(['one', 'other', 'permit', 'one', 'pause']);
+    expect(steps).to.deep.equal(['one', 'other', 'permit', 'one', 'permit', 'pause']);
   });
 
   const before = 'run_id:a\r\nrole:master\r\nrdb_changes_since_last_save:5\r\n';

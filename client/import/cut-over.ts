@@ -27,7 +27,7 @@ export class CutOver {
   /** Masters that may accept no writes. Undefined: the pause is not confirmed. */
   readonly #paused = new Map<RedisAddress, Pause | undefined>();
 
-  /** `isWanted` resolves when the user wants the cluster to take over. Then `waitForPermit` is called once for all masters. */
+  /** `isWanted` resolves when the user wants the cluster to take over. Then `waitForPermit` is called for all masters together, and again after a long lag. */
   constructor(isWanted: Promise<void>, masters: number, waitForPermit = async () => {}) {
     this.#waitForPermit = waitForPermit;
     this.isWanted = isWanted;
@@ -50,10 +50,11 @@ export class CutOver {
   }
 
   async #awaitPermit(): Promise<void> {
-    await this.#awaitShortLags();
-    await this.#waitForPermit();
-    // The permit can take long.
-    await this.#awaitShortLags();
+    // Both can take long. Meanwhile, a lag can grow, or the cluster can refuse further keys.
+    do {
+      await this.#awaitShortLags();
+      await this.#waitForPermit();
+    } while (this.#lagging.size > 0);
   }
 
   async #awaitShortLags(): Promise<void> {
