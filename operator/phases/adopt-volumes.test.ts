@@ -118,6 +118,17 @@ describe('the volumes of a deleted cluster', () => {
     });
   }
 
+  it('are all found if their claims were restored, and one is missing', async () => {
+    await start({ nodes: 6, replicationFactor: 2 });
+    unmarkClaims({});
+    world.api.objects.delete(RDbCluster, world.cluster as never);
+    world.kubernetes.act();
+    world.api.objects.delete(claims, world.get(claims, 'data-demo-3') as never);
+    world.create({ ...spec, replicationFactor: 2 });
+    await expectNothingBegun();
+    expect(advice()).to.contain('first raise nodes to 6');
+  });
+
   it('stay if their claims were restored, and a smaller cluster has no volumes', async () => {
     await start({ nodes: 5 });
     unmarkClaims(ownedLabels('demo', 'node'));

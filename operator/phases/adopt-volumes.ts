@@ -54,7 +54,7 @@ export async function adoptVolumes(context: Context): Promise<boolean> {
   return true;
 }
 
-/** The cache only has claims with labels. This asks for those of all wanted nodes, and then up to the first gap. */
+/** The cache only has claims with labels. This asks for those of all wanted nodes, and then up to a long gap. */
 async function getUncachedClaims({
   cluster,
   observed,
@@ -62,13 +62,17 @@ async function getUncachedClaims({
 }: Context): Promise<KubernetesObject[]> {
   const { name: clusterName, namespace } = cluster.metadata;
   const claims: KubernetesObject[] = [];
-  for (let ordinal = 0; ; ordinal++) {
+  let end = wantedNodes(cluster);
+  for (let ordinal = 0; ordinal <= end + limits.missingClaimsMax; ordinal++) {
     const name = claimOfNode(nodeName(clusterName, ordinal));
-    if (observed.claims.some(({ metadata }) => metadata.name === name)) continue;
-    const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });
-    if (claim !== undefined) claims.push(claim);
-    else if (ordinal >= wantedNodes(cluster)) return claims;
+    if (!observed.claims.some(({ metadata }) => metadata.name === name)) {
+      const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });
+      if (claim === undefined) continue;
+      claims.push(claim);
+    }
+    end = Math.max(end, ordinal + 1);
   }
+  return claims;
 }
 
 /** Returns what a person must do before the cluster can use the volumes, or why it never can. */
