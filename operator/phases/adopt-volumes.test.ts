@@ -118,6 +118,18 @@ describe('the volumes of a deleted cluster', () => {
     });
   }
 
+  it('delay a hibernation while the API server fails to show them', async () => {
+    await start();
+    unmarkClaims({});
+    world.api.objects.delete(RDbCluster, world.cluster as never);
+    world.kubernetes.act();
+    world.create({ ...spec, hibernate: true });
+    world.api.setFault(({ resource }) => (resource === Secret ? { code: 500 } : undefined));
+    await world.reconcile({ failures: 10 }).catch(() => undefined);
+    world.api.setFault(() => undefined);
+    await expectNothingBegun();
+  });
+
   it('are all found if their claims were restored, and one is missing', async () => {
     await start({ nodes: 6, replicationFactor: 2 });
     unmarkClaims({});

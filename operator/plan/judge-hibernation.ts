@@ -36,6 +36,7 @@ function awaitsFirstData({ cluster, observed, findings }: Context): boolean {
     (cluster.spec.restoreFrom !== undefined ||
       cluster.metadata.annotations?.[annotations.adoptVolumes] !== undefined ||
       findings.foreignVolumes.length > 0 ||
+      findings.apiErrors.length > 0 ||
       keptClaims(observed.claims).some((claim) => isForeignClaim(cluster, claim)))
   );
 }
