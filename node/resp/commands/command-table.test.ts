@@ -165,6 +165,21 @@ describe('COMMAND', () => {
     expect(found.sort()).to.deep.equal(adminCommands);
   });
 
+  it('opens only the listed commands about the server to users who are no administrators', () => {
+    const open = commands.filter(
+      ({ group, flags, adminSubcommands }) =>
+        group === 'server' && !flags.includes('admin') && adminSubcommands.length === 0,
+    );
+    const advice = 'give a new command the flag admin or adminSubcommands, or list it here';
+    expect(
+      open.map(({ name }) => name),
+      advice,
+    ).to.have.members([
+      ...['COMMAND', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'LOLWUT'],
+      ...['MEMORY', 'ROLE', 'SENTINEL', 'SWAPDB', 'TIME'],
+    ]);
+  });
+
   it('has a file for each row that runs in the server, and a row for each file', () => {
     const rows = commands.filter(({ runs }) => runs !== 'engine');
     expect(rows.map(({ name }) => name)).to.have.members([...serverCommands.keys()]);
