@@ -1,7 +1,6 @@
 /** `string.format` of Lua. */
 import type { LuaArguments } from './lua-arguments.ts';
 import { replaceEach, spendBytes, spendCopy, throwArgument, throwError } from './lua-state.ts';
-import { toText } from './lua-text.ts';
 import {
   formatExponent,
   formatGeneral,
@@ -58,7 +57,7 @@ function formatOne(given: LuaArguments, position: number, kind: string, layout: 
     case 'q':
       return quote(given.text(position));
     case 's': {
-      const text = toText(given.any(position));
+      const text = given.text(position);
       return pad(layout.precision < 0 ? text : text.slice(0, layout.precision), layout);
     }
     default:

@@ -140,7 +140,7 @@ const calculations = {
   __mul: (a: number, b: number) => a * b,
   __div: (a: number, b: number) => a / b,
   __mod: modulo,
-  __pow: (a: number, b: number) => a ** b,
+  __pow: raise,
   __unm: (a: number) => -a,
 };
 
@@ -187,6 +187,11 @@ export function divide(a: LuaValue, b: LuaValue, left?: string, right?: string):
 export function remainder(a: LuaValue, b: LuaValue, left?: string, right?: string): LuaValue {
   if (typeof a === 'number' && typeof b === 'number') return modulo(a, b);
   return calculate('__mod', a, b, left, right);
+}
+
+/** As `pow` of C. JavaScript returns NaN for these powers of 1 and -1. */
+export function raise(base: number, exponent: number): number {
+  return base === 1 || (base === -1 && Math.abs(exponent) === Infinity) ? 1 : base ** exponent;
 }
 
 export function power(a: LuaValue, b: LuaValue, left?: string, right?: string): LuaValue {

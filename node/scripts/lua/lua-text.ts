@@ -1,7 +1,7 @@
 /** Converts any value to text, as `tostring` does. */
 import { callable, metamethod } from './lua-operators.ts';
 import { throwError } from './lua-state.ts';
-import { formatNumber, type LuaValue, one, typeName } from './lua-values.ts';
+import { formatNumber, LuaUserdata, type LuaValue, one, typeName } from './lua-values.ts';
 
 /** Names of tables and functions, which have no address to show. */
 const identities = new WeakMap<object, string>();
@@ -12,6 +12,7 @@ export function toText(value: LuaValue): string {
   if (typeof value === 'number') return formatNumber(value);
   if (value === undefined) return 'nil';
   if (typeof value === 'boolean') return String(value);
+  if (value instanceof LuaUserdata) return `userdata: ${value.name}`;
   const handler = metamethod(value, '__tostring');
   if (handler !== undefined) {
     const text = one(callable(handler)(value));

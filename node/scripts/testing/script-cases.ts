@@ -251,7 +251,10 @@ export const scripts: readonly string[] = [
   'return {bit.tobit(0.5), bit.tobit(1.5), bit.tobit(-2.5), bit.tobit(2^53 + 6), bit.tobit(-2^52 - 3), bit.tobit(1e300), bit.tobit(1/0), bit.tobit(0/0)}',
   'local hash = 2166136261 for byte = 97, 122 do hash = bit.tobit(bit.bxor(hash, byte) * 16777619) end return hash',
   'return {bit.tohex(255), bit.tohex(255, 4), bit.tohex(-1, -2), bit.arshift(-8, 1), bit.rol(1, 33), bit.bswap(1)}',
+  'return {tostring(1 ^ (1/0)), tostring(1 ^ (0/0)), tostring(math.pow(-1, -1/0)), tostring((-1) ^ 3)}',
+  ...['return string.format("%s", nil)', 'return string.format("%s %s", 1.5, true)'],
   // JSON.
+  'return tostring(cjson.null)',
   'return cjson.encode({1, 2, "x", true, cjson.null})',
   'return cjson.encode({a = {b = 1.5}})',
   'return cjson.encode("a/b\\n\\"\\1")',
