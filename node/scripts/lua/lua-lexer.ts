@@ -10,6 +10,10 @@ const keywords = new Set([
 /** Symbols, the longest first. */
 const symbol = /\.\.\.|\.\.|==|~=|<=|>=|[-+*/%^#<>=(){}[\];:,.]/y;
 const spaces = /[ \t\r\n\v\f]+/y;
+/** A script from Windows has two bytes at the end of each line. */
+const lineEnd = /\r\n?|\n\r?/y;
+const lineEnds = new RegExp(lineEnd, 'g');
+const restOfLine = /[^\r\n]*/y;
 const name = /[A-Za-z_]\w*/y;
 const number = /(?:\d|\.\d)(?:[eE][-+]|[\w.])*/y;
 const longBracket = /\[(=*)\[/y;
@@ -17,7 +21,7 @@ const plainText = /[^"'\\\n\r]+/y;
 const numberForm = /^(?:0[xX][\da-fA-F]+|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)$/;
 
 const escapes: Readonly<Record<string, string>> = {
-  ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', '\n': '\n' },
+  ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },
 };
 
 export class LuaLexer {
@@ -133,17 +137,13 @@ export class LuaLexer {
       if (!this.#source.startsWith('--', this.#at)) return;
       this.#at += 2;
       const level = this.#match(longBracket);
-      if (level !== undefined) {
-        this.#readLong(level.length, 'comment');
-      } else {
-        const end = this.#source.indexOf('\n', this.#at);
-        this.#at = end < 0 ? this.#source.length : end;
-      }
+      if (level === undefined) this.#match(restOfLine);
+      else this.#readLong(level.length, 'comment');
     }
   }
 
   #countLines(text: string): void {
-    for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) this.line++;
+    while (lineEnds.test(text)) this.line++;
   }
 
   /** Reads up to the closing bracket. The opening one has `length` characters. */
@@ -157,7 +157,7 @@ export class LuaLexer {
     const text = this.#source.slice(this.#at, end);
     this.#countLines(text);
     this.#at = end + close.length;
-    return text.replace(/\r\n?|\n\r/g, '\n').replace(/^\n/, '');
+    return text.replace(lineEnds, '\n').replace(/^\n/, '');
   }
 
   #readString(quote: string): string {
@@ -183,9 +183,12 @@ export class LuaLexer {
       if (Number(digits) > 255) this.fail('escape sequence too large');
       return String.fromCharCode(Number(digits));
     }
+    if (this.#match(lineEnd) !== undefined) {
+      this.line++;
+      return '\n';
+    }
     const letter = source[this.#at] ?? '';
     this.#at += letter.length;
-    if (letter === '\n') this.line++;
     return escapes[letter] ?? letter;
   }
 }

@@ -253,6 +253,11 @@ export const scripts: readonly string[] = [
   'return {bit.tohex(255), bit.tohex(255, 4), bit.tohex(-1, -2), bit.arshift(-8, 1), bit.rol(1, 33), bit.bswap(1)}',
   'return {tostring(1 ^ (1/0)), tostring(1 ^ (0/0)), tostring(math.pow(-1, -1/0)), tostring((-1) ^ 3)}',
   ...['return string.format("%s", nil)', 'return string.format("%s %s", 1.5, true)'],
+  // Each kind of line end, in comments, in strings and in the line number of an error.
+  ...['\n', '\r\n', '\r', '\n\r'].flatMap((end) => [
+    `-- comment${end}return {"a\\${end}b", [[${end}c${end}${end}d]]}`,
+    `--[[${end}]]${end}local a = "\\${end}"${end}${end}error("here")`,
+  ]),
   // JSON.
   'return tostring(cjson.null)',
   'return cjson.encode({1, 2, "x", true, cjson.null})',
