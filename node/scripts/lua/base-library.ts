@@ -8,6 +8,7 @@ import {
   callerLine,
   convertToNumber,
   enterFunction,
+  linePrefix,
   luaState,
   spendBytes,
   spendCopy,
@@ -111,7 +112,7 @@ function toNumberInBase(given: LuaArguments): LuaValue {
 function position(given: LuaArguments): string {
   const level = given.integer(2, 1);
   const line = level === 1 ? luaState.line : level === 2 ? callerLine() : 0;
-  return line === 0 ? '' : `user_script:${line}: `;
+  return linePrefix(line);
 }
 
 function select(given: LuaArguments): LuaResult {

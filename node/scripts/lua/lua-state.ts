@@ -145,9 +145,14 @@ export function callerLine(): number {
   return callerLines[luaState.depth] ?? 0;
 }
 
+/** Returns the start of an error message. A library function that `pcall` calls has the line 0. */
+export function linePrefix(line: number): string {
+  return line === 0 ? '' : `user_script:${line}: `;
+}
+
 /** Throws an error with the position of the current line. */
 export function throwError(message: string): never {
-  throw new LuaError(`user_script:${luaState.line}: ${message}`);
+  throw new LuaError(linePrefix(luaState.line) + message);
 }
 
 export function throwArgument(index: number, name: string, problem: string): never {

@@ -258,6 +258,8 @@ export const scripts: readonly string[] = [
     `-- comment${end}return {"a\\${end}b", [[${end}c${end}${end}d]]}`,
     `--[[${end}]]${end}local a = "\\${end}"${end}${end}error("here")`,
   ]),
+  // A library function that pcall calls directly has no line.
+  ...['return {pcall(assert, false, "no")}', 'return {pcall(string.format, "%y", 1)}'],
   // JSON.
   'return tostring(cjson.null)',
   'return cjson.encode({1, 2, "x", true, cjson.null})',
