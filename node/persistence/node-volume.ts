@@ -25,7 +25,7 @@ import { logFileName, readLog } from './log-reader.ts';
 import { LogWriter } from './log-writer.ts';
 import { recoverLog } from './recover-log.ts';
 import { namesOfCopy } from './stored-copies.ts';
-import { checkOwner, type VolumeOwner } from './volume-owner.ts';
+import { checkOwner, refuseForeignFiles, type VolumeOwner } from './volume-owner.ts';
 
 export interface NodeVolumeOptions {
   readonly folder: string;
@@ -92,6 +92,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   async open(source: CopySource): Promise<ReadonlyMap<number, readonly StoredName[]>> {
     const { folder, owner, disk, lock, scheduler, onWarning, onFailure } = this.#options;
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
+    await refuseForeignFiles(disk, folder);
     this.#lock = await lock(folder);
     const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
     const { position, files, writeError } = await watchProgress(watch, async (onProgress) => {

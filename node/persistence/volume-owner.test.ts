@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { FakeDisk } from './testing/fake-disk.ts';
+import { openVolume } from './testing/open-volume.ts';
 import { checkOwner } from './volume-owner.ts';
 
 const owner = { node: 'demo-0', hashSeedCheck: 'ab' };
@@ -49,6 +50,24 @@ describe('the owner of a volume', () => {
       const refusal = await checkOwner(disk, 'data', owner).catch(String);
       expect(refusal, field).to.contain('data/owner.json is damaged');
     }
+  });
+
+  it('must not be another application', async () => {
+    const disk = new FakeDisk();
+    await disk.create('data/appendonly.aof');
+    const refusal = await openVolume(disk).catch(String);
+    expect(refusal).to.contain('data has files of another application, such as appendonly.aof');
+    expect([...disk.files.keys()]).to.deep.equal(['data/appendonly.aof']);
+  });
+
+  it('is not shown by files of the storage system, or by those that a person adds later', async () => {
+    const disk = new FakeDisk();
+    for (const name of ['lost+found', '.snapshot', '#recycle', '@eaDir', 'lock']) {
+      await disk.create(`data/${name}`);
+    }
+    await openVolume(disk);
+    await disk.create('data/notes.txt');
+    await openVolume(disk);
   });
 
   it('must not be a newer build', async () => {

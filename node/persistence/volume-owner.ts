@@ -16,6 +16,9 @@ export interface VolumeOwner {
 }
 
 const format = 1;
+const ownerFile = 'owner.json';
+/** Names that a node creates before its owner file, and those of file systems and storage systems. */
+const expectedName = /^(?:lock$|log$|lost\+found$|[.#@$])/;
 
 export function volumeOwnerOf({ node }: Pick<VolumeOwner, 'node'>, hashSeed: string): VolumeOwner {
   // Equal seeds have equal hashes, and nobody can compute the seed from the hash.
@@ -23,10 +26,23 @@ export function volumeOwnerOf({ node }: Pick<VolumeOwner, 'node'>, hashSeed: str
   return { node, hashSeedCheck: hash.slice(0, 16) };
 }
 
+/**
+ * Throws VolumeError if a folder without an owner has other files. A claim of another application can have the name
+ * that a pod uses. The operator takes the claim of a ready pod for its own, and deletes it when the node leaves.
+ */
+export async function refuseForeignFiles(disk: Disk, folder: string): Promise<void> {
+  const names = await disk.list(folder);
+  const foreign = names.find((name) => !expectedName.test(name));
+  if (foreign === undefined || names.includes(ownerFile)) return;
+  throw new VolumeError(
+    `${folder} has files of another application, such as ${foreign}. A new node needs an empty volume: if the files are still needed, give the cluster another name`,
+  );
+}
+
 /** Marks a new volume with its owner. Throws VolumeError if it belongs to another one. */
 export async function checkOwner(disk: Disk, folder: string, owner: VolumeOwner): Promise<void> {
   const expected = { format, ...owner };
-  const path = join(folder, 'owner.json');
+  const path = join(folder, ownerFile);
   const file = await disk.create(path);
   try {
     const bytes = Buffer.alloc(await file.size());
