@@ -21,6 +21,7 @@ import { parsedNodeLease, parsedShardLease } from './parsed-leases.ts';
 import { findLastSlots, readKnownSplits, type ShardSplit } from './plan/known-splits.ts';
 import type { RDbCluster } from './rdbcluster.ts';
 import { isExternalService } from './specs/services.ts';
+import { isOwnClaim, keptClaims, nodeOfClaim } from './specs/volumes.ts';
 import { wantedNodes } from './wanted-nodes.ts';
 
 export interface NodeLease {
@@ -94,6 +95,9 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   const ownConfigMap = isOwn(cluster, configMap) ? configMap : undefined;
   const { planned } = parsed;
   const splits = withLeases(cluster, readKnownSplits(ownConfigMap), parsed);
+  const shardCount = cluster.spec.shards + splits.length - (planned === undefined ? 0 : 1);
+  // Without a shard's Lease, any volume can have its last copy, also that of a node that should leave.
+  const storing = parsed.shards.size < shardCount ? ordinalsOfClaims(cluster, claims) : [];
   return {
     cluster,
     statefulSet: ownSet,
@@ -109,9 +113,9 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
         .map((one) => [one.metadata.name, one]),
     ),
     claims,
-    nodes: observeNodes(cluster, { pods, leases: parsed.nodes, statefulSet: ownSet }),
+    nodes: observeNodes(cluster, { pods, leases: parsed.nodes, statefulSet: ownSet, storing }),
     shards: parsed.shards,
-    shardCount: cluster.spec.shards + splits.length - (planned === undefined ? 0 : 1),
+    shardCount,
     splits,
     planned,
     unreadable,
@@ -147,16 +151,25 @@ export function stayingNodes({ nodes }: Observed): ObservedNode[] {
   return nodes.filter(({ isLeaving }) => !isLeaving);
 }
 
+function ordinalsOfClaims(cluster: RDbCluster, claims: readonly KubernetesObject[]): number[] {
+  return keptClaims(claims)
+    .filter((claim) => isOwnClaim(cluster, claim))
+    .flatMap(({ metadata }) => ordinalOf(cluster.metadata.name, nodeOfClaim(metadata.name)) ?? []);
+}
+
 function observeNodes(
   cluster: RDbCluster,
   {
     pods,
     leases,
     statefulSet,
+    storing,
   }: {
     readonly pods: readonly KubernetesObject[];
     readonly leases: ReadonlyMap<number, NodeLease>;
     readonly statefulSet: KubernetesObject | undefined;
+    /** Ordinals of nodes whose volumes are needed. */
+    readonly storing: readonly number[];
   },
 ): ObservedNode[] {
   const wanted = wantedNodes(cluster);
@@ -174,7 +187,7 @@ function observeNodes(
       (controller === undefined && annotationOf(pod, annotations.templateHash) !== undefined);
     if (isNode) podOf.set(ordinal, pod as Pod);
   }
-  const surplus = [...new Set([...podOf.keys(), ...leases.keys()])]
+  const surplus = [...new Set([...podOf.keys(), ...leases.keys(), ...storing])]
     .filter((ordinal) => ordinal >= wanted)
     .sort((left, right) => left - right);
   const ordinals = [...Array.from({ length: wanted }, (_, ordinal) => ordinal), ...surplus];

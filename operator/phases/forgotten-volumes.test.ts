@@ -6,6 +6,7 @@ import { annotations } from '../object-names.ts';
 import { World } from '../testing/world.ts';
 
 const { Lease, PersistentVolumeClaim, Pod, RDbCluster, Secret, StatefulSet } = resourceTypes;
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
 function deleteAll(world: World, resource: Resource): void {
   for (const object of world.list(resource)) world.api.objects.delete(resource, object as never);
@@ -32,11 +33,21 @@ const removeTrace: Readonly<Record<string, (world: World) => void>> = {
     ),
 };
 
+/** Nothing proves the end of the old pods any more, so a person must confirm it. */
+async function confirmCopies(world: World): Promise<void> {
+  const advice = world.condition('Ready')?.message ?? '';
+  const token = new RegExp(`${annotations.acceptDataLoss}=(\\S+)`).exec(advice)?.[1] ?? '';
+  world.edit(RDbCluster, 'demo', ({ metadata, ...cluster }) => ({
+    ...cluster,
+    metadata: { ...metadata, annotations: { [annotations.acceptDataLoss]: token } },
+  }));
+  await world.passMinutes(1);
+}
+
 describe('a cluster that has lost its Leases in hibernation', () => {
   for (const kept of Object.keys(removeTrace)) {
     it(`continues with its data if it only keeps ${kept}`, async () => {
       await using world = await World.start();
-      const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
       world.create({ replicationFactor: 3, persistence });
       await world.settle();
       world.editSpec({ hibernate: true });
@@ -47,16 +58,30 @@ describe('a cluster that has lost its Leases in hibernation', () => {
       world.restartOperator();
       world.editSpec({ hibernate: false });
       await world.passMinutes(3);
-      // Nothing proves the end of the old pods any more, so a person must confirm it.
-      const advice = world.condition('Ready')?.message ?? '';
-      const token = new RegExp(`${annotations.acceptDataLoss}=(\\S+)`).exec(advice)?.[1] ?? '';
-      world.edit(RDbCluster, 'demo', ({ metadata, ...cluster }) => ({
-        ...cluster,
-        metadata: { ...metadata, annotations: { [annotations.acceptDataLoss]: token } },
-      }));
-      await world.passMinutes(1);
+      await confirmCopies(world);
       expect(world.kubernetes.copies.losses).to.deep.equal([]);
       expect(world.reasonOf('Ready')).to.equal('Ready');
+    });
+  }
+
+  for (const totalLoss of ['Hold', 'Reset'] as const) {
+    it(`starts the pods that a scale-in has not emptied yet, with ${totalLoss}`, async () => {
+      await using world = await World.start();
+      world.create({ nodes: 3, replicationFactor: 1, persistence, totalLoss });
+      await world.settle();
+      world.editSpec({ hibernate: true });
+      await world.settle();
+      world.editSpec({ nodes: 1 });
+      deleteAll(world, Lease);
+      deleteAll(world, StatefulSet);
+      await world.settle();
+      world.editSpec({ hibernate: false });
+      await world.passMinutes(15);
+      await confirmCopies(world);
+      await world.passMinutes(5);
+      expect(world.kubernetes.copies.losses).to.deep.equal([]);
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+      expect(world.list(PersistentVolumeClaim)).to.have.length(1);
     });
   }
 });
