@@ -378,6 +378,11 @@ export const invalidBackups: readonly Row[] = [
     message: /name either s3 or claimName, and not both/,
   },
   {
+    why: 'of a cluster in another namespace',
+    spec: { to: claim, cluster: 'default/demo' },
+    message: /spec\.cluster in body should match/,
+  },
+  {
     why: 'at a time of the day',
     spec: { to: claim, schedule: '03:00' },
     message: /a schedule has five fields: minute, hour/,
@@ -399,6 +404,11 @@ const server = { name: 'old-redis', key: 'url' };
 const dump = { claimName: 'dumps', path: 'dump.rdb' };
 export const invalidImports: readonly Row[] = [
   { why: 'without a source', spec: {}, message: /name either server or file, and not both/ },
+  {
+    why: 'into a cluster with an impossible name',
+    spec: { server, cluster: '..' },
+    message: /spec\.cluster in body should match/,
+  },
   {
     why: 'with an absolute path',
     spec: { file: { ...dump, path: '/dump.rdb' } },

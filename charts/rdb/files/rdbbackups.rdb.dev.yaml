@@ -93,6 +93,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 52
+                  pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$'
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: the cluster of an RDbBackup can't change; create another RDbBackup

@@ -81,6 +81,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 52
+                  pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$'
                 server:
                   description: >-
                     A Secret with the URL of a live server, such as `redis://:PASSWORD@old-redis:6379`. The import
