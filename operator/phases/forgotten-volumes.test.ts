@@ -3,7 +3,7 @@ import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { annotations } from '../object-names.ts';
-import { World } from '../testing/world.ts';
+import { defaultSpec, World } from '../testing/world.ts';
 
 const { Lease, PersistentVolumeClaim, Pod, RDbCluster, Secret, StatefulSet } = resourceTypes;
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
@@ -67,7 +67,8 @@ describe('a cluster that has lost its Leases in hibernation', () => {
   for (const totalLoss of ['Hold', 'Reset'] as const) {
     it(`starts the pods that a scale-in has not emptied yet, with ${totalLoss}`, async () => {
       await using world = await World.start();
-      world.create({ nodes: 3, replicationFactor: 1, persistence, totalLoss });
+      const failover = { ...defaultSpec.failover, totalLoss };
+      world.create({ nodes: 3, replicationFactor: 1, persistence, failover });
       await world.settle();
       world.editSpec({ hibernate: true });
       await world.settle();
