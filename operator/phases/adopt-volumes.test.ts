@@ -148,6 +148,20 @@ describe('the volumes of a deleted cluster', () => {
     expect(world.list(claims)).to.have.length(5);
   });
 
+  it('stay if their claims were restored, and a cluster that cannot read them is deleted', async () => {
+    await start();
+    unmarkClaims(ownedLabels('demo', 'node'));
+    await recreate({ persistence: { ...persistence, mode: 'Disabled' } });
+    world.api.objects.onChange(({ resource, before, after }) => {
+      if (resource === Pod && before && !after) world.kubernetes.broken.add(before.metadata.name);
+    });
+    world.editSpec({ persistence: { ...persistence, whenDeleted: 'Delete' } });
+    await world.settle();
+    world.api.objects.delete(RDbCluster, world.cluster as never);
+    world.kubernetes.act();
+    expect(world.list(claims)).to.have.length(3);
+  });
+
   it('keep their Secret if a running cluster turns on volumes, and refuses a restored one', async () => {
     await start();
     const { data } = world.get(Secret, 'demo-volumes');

@@ -22,9 +22,12 @@ export async function manageVolumes(context: Context): Promise<void> {
   const { observed, cluster, resolved, findings } = context;
   for (const claim of observed.claims) {
     if (claim.metadata.deletionTimestamp !== undefined) continue;
-    if (isForeignClaim(cluster, claim)) {
-      if (resolved.persistence !== undefined) findings.foreignVolumes.push(claim.metadata.name);
-    } else if (hasLeft(context, claim)) await deleteClaim(context, claim);
+    if (isForeignClaim(cluster, claim) && resolved.persistence !== undefined) {
+      findings.foreignVolumes.push(claim.metadata.name);
+    }
+    // A claim without a mark can be a restored one, with the data of an earlier cluster.
+    if (!isOwnClaim(cluster, claim)) continue;
+    if (hasLeft(context, claim)) await deleteClaim(context, claim);
     else if (resolved.persistence !== undefined) {
       await updateClaim(context, claim, resolved.persistence);
       reportStalledGrowth(context, claim, resolved.persistence);
@@ -53,7 +56,7 @@ export async function updateStoppedVolumes(context: Context): Promise<void> {
   const { observed, cluster, resolved } = context;
   if (resolved.persistence === undefined) return;
   for (const claim of keptClaims(observed.claims)) {
-    if (!isForeignClaim(cluster, claim)) await updateClaim(context, claim, resolved.persistence);
+    if (isOwnClaim(cluster, claim)) await updateClaim(context, claim, resolved.persistence);
   }
 }
 
@@ -62,8 +65,6 @@ export async function updateStoppedVolumes(context: Context): Promise<void> {
  * has no copy that could ever continue (rule: recover-outside-set).
  */
 function hasLeft({ observed, cluster }: Context, claim: KubernetesObject): boolean {
-  // A claim without a mark can be a restored one, with the data of an earlier cluster.
-  if (!isOwnClaim(cluster, claim)) return false;
   const node = nodeOfClaim(claim.metadata.name);
   const ordinal = ordinalOf(cluster.metadata.name, node);
   if (ordinal === undefined || ordinal < wantedNodes(cluster)) return false;
