@@ -19,6 +19,7 @@ import type { View } from './object-api.ts';
 import { annotations, nodeName, objectNames, ordinalOf } from './object-names.ts';
 import { parsedNodeLease, parsedShardLease } from './parsed-leases.ts';
 import { findLastSlots, readKnownSplits, type ShardSplit } from './plan/known-splits.ts';
+import { isNamed } from './plan/remaining-nodes.ts';
 import type { RDbCluster } from './rdbcluster.ts';
 import { isExternalService } from './specs/services.ts';
 import { isOwnClaim, keptClaims, nodeOfClaim } from './specs/volumes.ts';
@@ -96,8 +97,12 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   const { planned } = parsed;
   const splits = withLeases(cluster, readKnownSplits(ownConfigMap), parsed);
   const shardCount = cluster.spec.shards + splits.length - (planned === undefined ? 0 : 1);
-  // Without a shard's Lease, any volume can have its last copy, also that of a node that should leave.
-  const storing = parsed.shards.size < shardCount ? ordinalsOfClaims(cluster, claims) : [];
+  // The volume of a node that should leave can have the last copy of a shard, even without a pod or a node Lease.
+  const storing = ordinalsOfClaims(cluster, claims).filter(
+    (ordinal) =>
+      ordinal >= wantedNodes(cluster) &&
+      isNamed({ shards: parsed.shards, shardCount }, nodeName(key.name, ordinal)),
+  );
   return {
     cluster,
     statefulSet: ownSet,

@@ -85,4 +85,23 @@ describe('a cluster that has lost its Leases in hibernation', () => {
       expect(world.list(PersistentVolumeClaim)).to.have.length(1);
     });
   }
+
+  it('starts such pods, too, if only their node Leases are missing', async () => {
+    await using world = await World.start();
+    const failover = { ...defaultSpec.failover, totalLoss: 'Reset' } as const;
+    world.create({ nodes: 3, replicationFactor: 1, persistence, failover });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    world.editSpec({ nodes: 1 });
+    for (const name of ['demo-node-1', 'demo-node-2']) {
+      world.api.objects.delete(Lease, world.get(Lease, name) as never);
+    }
+    await world.settle();
+    world.editSpec({ hibernate: false });
+    await world.passMinutes(20);
+    expect(world.kubernetes.copies.losses).to.deep.equal([]);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+    expect(world.list(PersistentVolumeClaim)).to.have.length(1);
+  });
 });

@@ -17,7 +17,10 @@ export function neededNodes(observed: Observed): ObservedNode[] {
 }
 
 /** True if a shard Lease names the node. Also true if a Lease is missing or can't be parsed. */
-export function isNamed({ shards, shardCount }: Observed, node: string): boolean {
+export function isNamed(
+  { shards, shardCount }: Pick<Observed, 'shards' | 'shardCount'>,
+  node: string,
+): boolean {
   if (shards.size < shardCount) return true;
   return [...shards.values()].some(
     ({ content }) => content === undefined || nodesIn(content).includes(node),
