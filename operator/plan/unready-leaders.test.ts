@@ -72,6 +72,18 @@ describe('a leader on a host without a kubelet', () => {
     expect(world.condition('Available')?.status).to.equal('False');
   });
 
+  it('does not block the creation of a cluster', async () => {
+    await using world = await World.start();
+    world.kubernetes.zones.set('host-3', 'z4');
+    world.kubernetes.unresolved.add('demo-0');
+    world.create({ nodes: 4, replicationFactor: 3 });
+    await world.settle();
+    world.kubernetes.lostHosts.set('host-0', world.tools.nowMs());
+    await renewLease(world, 13);
+    expect(world.listInSync().flat()).not.to.include('demo-0');
+    expect(world.condition('Available')?.status).to.equal('True');
+  });
+
   it('delays no backup', async () => {
     await using world = await World.start();
     await stopKubelet(world, 3);

@@ -29,11 +29,11 @@ export function countUnreadyCopies(context: Context, shard: number): number {
 
 function findUnreadyNodes(context: Context): readonly ObservedNode[] {
   const { cluster, observed, nowMs } = context;
-  // New nodes lead just before their probes pass. `kubectl wait` must not return in between.
-  if (isNewCluster(cluster)) return [];
   return observed.nodes.filter((node) => {
     const { pod, lease } = node;
     if (!mayRun(pod) || passesProbe(pod) || isNodeWaiting(pod)) return false;
+    // New nodes lead just before their probes pass. `kubectl wait` must not return in between.
+    if (isNewCluster(cluster) && !isOnLostHost(context, node)) return false;
     // Without a kubelet, the deletion of a pod doesn't end its process.
     if (isTerminating(pod) && !isOnLostHost(context, node)) return false;
     const { member, podUid, renewTimeMs = 0 } = lease?.content ?? {};
