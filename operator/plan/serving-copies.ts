@@ -67,7 +67,7 @@ export function ledShards(observed: Observed): ReadonlySet<number> {
 
 /**
  * Like `ledShards`, but it includes shards whose leader ends and hands over to another serving copy.
- * It also includes those of `unreadyLeaders`.
+ * It also includes those of `unreadyLeaders`, if a ready node can forward to them.
  * Clients notice no outage then. This is only for the status: plans must not rely on such a leader.
  */
 export function availableShards(
@@ -76,11 +76,12 @@ export function availableShards(
 ): ReadonlySet<number> {
   const staying = copiesOf(observed);
   const running = findCopies(observed, passesProbe);
+  const canForward = observed.nodes.some(({ pod }) => isReady(pod));
   return new Set(
-    [...observed.shards.keys()].filter(
-      (shard) =>
-        (running(shard).leader !== undefined || unreadyLeaders.has(shard)) &&
-        staying(shard).inSync.size > 0,
+    [...observed.shards.keys()].filter((shard) =>
+      unreadyLeaders.has(shard)
+        ? canForward
+        : running(shard).leader !== undefined && staying(shard).inSync.size > 0,
     ),
   );
 }

@@ -72,6 +72,24 @@ describe('a leader on a host without a kubelet', () => {
     expect(world.condition('Available')?.status).to.equal('False');
   });
 
+  it('counts as available if it has the only copy, while another node can forward', async () => {
+    await using world = await World.start();
+    await stopKubelet(world, 1);
+    await renewLease(world, 1);
+    expect(world.reasonOf('Available')).to.equal('ShardsLed');
+    await world.passMinutes(2);
+    expect(world.condition('Available')?.status).to.equal('False');
+  });
+
+  it('does not count as available if no node is ready', async () => {
+    await using world = await World.start();
+    world.create({ nodes: 1 });
+    await world.passMinutes(1);
+    world.kubernetes.unresolved.add('demo-0');
+    await renewLease(world, 1);
+    expect(world.condition('Available')?.status).to.equal('False');
+  });
+
   it('does not block the creation of a cluster', async () => {
     await using world = await World.start();
     world.kubernetes.zones.set('host-3', 'z4');
