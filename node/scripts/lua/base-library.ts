@@ -62,7 +62,9 @@ function protect(call: () => LuaResult, handle: (error: LuaValue) => LuaResult):
   try {
     // The function has no caller with a line.
     luaState.line = 0;
-    return [true, ...many(call())];
+    const results = many(call());
+    luaState.line = line;
+    return [true, ...results];
   } catch (error) {
     const value = caughtValue(error);
     if (typeof value === 'string') spendCopy(value);

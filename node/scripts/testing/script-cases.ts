@@ -260,6 +260,9 @@ export const scripts: readonly string[] = [
   ]),
   // A library function that pcall calls directly has no line.
   ...['return {pcall(assert, false, "no")}', 'return {pcall(string.format, "%y", 1)}'],
+  // After pcall, the rest of its line has a number again.
+  'assert(not pcall(cjson.decode, "1"), "boom")',
+  'local function f()\nreturn 1\nend\nerror(select(2, pcall(f)) .. "x")',
   // JSON.
   'return tostring(cjson.null)',
   'return cjson.encode({1, 2, "x", true, cjson.null})',
