@@ -33,9 +33,11 @@ const digits = 16;
 
 export const logFileName = (position: number): string => String(position).padStart(digits, '0');
 
+export const isLogFileName = (name: string): boolean => /^\d{16}$/.test(name);
+
 /** Returns the files of the log, the oldest first. */
 export async function listLogFiles(disk: Disk, folder: string): Promise<readonly LogFile[]> {
-  const names = (await disk.list(folder)).filter((name) => /^\d{16}$/.test(name)).sort();
+  const names = (await disk.list(folder)).filter(isLogFileName).sort();
   return names.map((name) => ({ path: join(folder, name), from: Number(name) }));
 }
 

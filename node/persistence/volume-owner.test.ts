@@ -60,6 +60,14 @@ describe('the owner of a volume', () => {
     expect([...disk.files.keys()]).to.deep.equal(['data/appendonly.aof']);
   });
 
+  it('must not be another application that only has a folder log', async () => {
+    const disk = new FakeDisk();
+    await disk.create('data/log/audit.txt');
+    const refusal = await openVolume(disk).catch(String);
+    expect(refusal).to.contain('data has files of another application, such as log/audit.txt');
+    expect([...disk.files.keys()]).to.deep.equal(['data/log/audit.txt']);
+  });
+
   it('is not shown by files of the storage system, or by those that a person adds later', async () => {
     const disk = new FakeDisk();
     for (const name of ['lost+found', '.snapshot', '#recycle', '@eaDir', 'lock']) {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import type { Disk } from './disk.ts';
 import { VolumeError } from './errors.ts';
+import { isLogFileName } from './log-reader.ts';
 
 export interface VolumeOwner {
   readonly node: string;
@@ -32,8 +33,12 @@ export function volumeOwnerOf({ node }: Pick<VolumeOwner, 'node'>, hashSeed: str
  */
 export async function refuseForeignFiles(disk: Disk, folder: string): Promise<void> {
   const names = await disk.list(folder);
-  const foreign = names.find((name) => !expectedName.test(name));
-  if (foreign === undefined || names.includes(ownerFile)) return;
+  if (names.includes(ownerFile)) return;
+  const inLog = (await disk.list(join(folder, 'log'))).filter((name) => !isLogFileName(name));
+  const foreign = [...names, ...inLog.map((name) => `log/${name}`)].find(
+    (name) => !expectedName.test(name),
+  );
+  if (foreign === undefined) return;
   throw new VolumeError(
     `${folder} has files of another application, such as ${foreign}. A new node needs an empty volume: if the files are still needed, give the cluster another name`,
   );
