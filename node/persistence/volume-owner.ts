@@ -29,7 +29,7 @@ export function volumeOwnerOf({ node }: Pick<VolumeOwner, 'node'>, hashSeed: str
 
 /**
  * Throws VolumeError if a folder without an owner has other files. A claim of another application can have the name
- * that a pod uses. The operator takes the claim of a ready pod for its own, and deletes it when the node leaves.
+ * that a pod uses. The operator takes the claim of a working node for its own, and deletes it when the node leaves.
  */
 export async function refuseForeignFiles(disk: Disk, folder: string): Promise<void> {
   const names = await disk.list(folder);

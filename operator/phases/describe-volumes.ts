@@ -14,7 +14,7 @@ const { Secret } = resourceTypes;
 
 /** Keeps the Secret up to date. Never changes one that other volumes need. */
 export async function describeVolumes(context: Context, { hashSeed }: PeerSecret): Promise<void> {
-  const { cluster, observed, tools } = context;
+  const { cluster, observed, findings, tools } = context;
   const claims = keptClaims(observed.claims);
   const hasOwn = claims.some((claim) => isOwnClaim(cluster, claim));
   if (!hasOwn || claims.some((claim) => isForeignClaim(cluster, claim))) return;
@@ -26,8 +26,11 @@ export async function describeVolumes(context: Context, { hashSeed }: PeerSecret
     const known = await getVolumeSecret(context);
     if (known === undefined) return await tools.api.create(Secret, wanted);
     const before = readVolumeSecret(known);
-    // A Secret of somebody else can have this name.
-    if (before === undefined) return known;
+    if (before === undefined) {
+      // A Secret of somebody else has this name. After a deletion of the cluster, the volumes would be unreadable.
+      findings.foreign.push(`Secret ${known.metadata.name}`);
+      return known;
+    }
     if (before.hashSeed !== hashSeed && !ownsAllClaims(context)) return known;
     const current = isDeepStrictEqual(before, stored)
       ? known

@@ -35,6 +35,35 @@ describe('the volumes of a cluster', () => {
     expect(world.get(resourceTypes.Pod, 'demo-0').spec).to.satisfy(usesVolume);
   });
 
+  it('do not include a claim whose node is ready, but has not opened its volume', async () => {
+    const foreign = { metadata: { name: 'data-demo-3' }, spec: {} };
+    world.api.objects.create(claims, 'default', foreign);
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.kubernetes.zones.set('host-3', 'z4');
+    world.kubernetes.stuck.add('demo-3');
+    world.editSpec({ nodes: 4 });
+    await world.settle();
+    expect(world.get(claims, 'data-demo-3').metadata.annotations ?? {}).to.deep.equal({});
+    world.editSpec({ nodes: 3 });
+    await world.passMinutes(3);
+    expect(claimNames()).to.include('data-demo-3');
+  });
+
+  it('need their Secret, so a foreign one with its name is reported', async () => {
+    const foreign = { metadata: { name: 'demo-volumes' }, data: { token: 'YQ==' } };
+    world.api.objects.create(resourceTypes.Secret, 'default', foreign);
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    expect(world.reasonOf('Degraded')).to.equal('ForeignObject');
+    expect(world.condition('Degraded')?.message).to.contain('Secret demo-volumes');
+    const secret = world.get(resourceTypes.Secret, 'demo-volumes');
+    expect(secret.data).to.deep.equal(foreign.data);
+    world.api.objects.delete(resourceTypes.Secret, secret as never);
+    await world.passMinutes(1);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
   it('keep the class that a policy has set in the StatefulSet', async () => {
     const { api } = world.tools;
     const { create } = api;

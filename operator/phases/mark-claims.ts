@@ -6,7 +6,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import { containsJson } from '../canonical-json.ts';
 import { ownedLabels } from '../object-names.ts';
-import { isReady } from '../plan/pod-health.ts';
+import { copiesOf } from '../plan/serving-copies.ts';
 import type { Context } from '../reconcile-context.ts';
 import {
   asOwnClaim,
@@ -22,9 +22,11 @@ export async function markClaims(context: Context): Promise<void> {
   const { observed, cluster } = context;
   const own = observed.claims.filter((claim) => isOwnClaim(cluster, claim));
   const marked = new Set(own.map(({ metadata }) => metadata.name));
+  const copies = copiesOf(observed);
+  const inSync = new Set([...observed.shards.keys()].flatMap((shard) => [...copies(shard).inSync]));
   for (const { name, pod } of observed.nodes) {
-    // A node refuses the volume of another cluster, so a ready pod proves whose data it has.
-    const isInUse = isReady(pod) && usesVolume(pod?.spec);
+    // A node refuses a foreign volume before it gets a copy. Without shards, it can be ready even earlier.
+    const isInUse = inSync.has(name) && usesVolume(pod?.spec);
     if (isInUse && !marked.has(claimOfNode(name))) await markClaim(context, claimOfNode(name));
   }
 }
