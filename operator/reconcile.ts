@@ -102,7 +102,7 @@ export async function reconcile(
   const cluster = keepAuthentication(found, observed);
   const nowMs = tools.nowMs();
   const hosts = new Map((await tools.listHosts()).map((host) => [host.name, host]));
-  const resolved = withEffectiveMinInSync(observed, resolveSpec(cluster));
+  const resolved = withEffectiveMinInSync(observed, resolveSpec(cluster, observed.splits.length));
   const context: Context = {
     tools,
     observed,

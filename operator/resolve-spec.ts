@@ -49,11 +49,15 @@ export interface SpecWarning {
   readonly message: string;
 }
 
-export function resolveSpec(cluster: RDbCluster): Resolved {
+/** `splits`: the number of observed splits of shards. */
+export function resolveSpec(cluster: RDbCluster, splits = 0): Resolved {
   const { spec } = cluster;
   const threads = threadsOf(spec);
   const memoryLimitBytes = memoryLimitOf(spec);
-  const problems = findProblems(cluster, threads, memoryLimitBytes);
+  const problems = [
+    ...findProblems(cluster, threads, memoryLimitBytes),
+    ...findSplitProblems(cluster, splits),
+  ];
   const persistence = persistenceOf(spec, memoryLimitBytes);
   // A volume can bring back what a restart in an empty state would lose.
   const canLoseData = spec.replicationFactor === 1 && persistence === undefined;
@@ -113,7 +117,7 @@ function persistenceOf(
 }
 
 function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: number): string[] {
-  const { spec, metadata, status } = cluster;
+  const { spec, metadata } = cluster;
   const problems: string[] = [];
   if (metadata.name.length > limits.clusterNameCharactersMax || metadata.name.endsWith('-nodes')) {
     problems.push(
@@ -153,14 +157,17 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
         : `${needs}: raise it, or set ${remedies} lower`;
     problems.push(`resources.limits.memory must be at least ${neededMebibytes}Mi for ${advice}`);
   }
-  const shards = status?.shards?.total ?? spec.shards;
-  if (spec.persistence?.mode === 'Log' && shards > spec.shards) {
-    problems.push(
-      `persistence.mode is Log, and the shards of this cluster have split from ${spec.shards} into ${shards}, which ` +
-        `volumes can't store yet: set it to Disabled, or copy the data into a new cluster with shards: ${shards}`,
-    );
-  }
   return problems;
+}
+
+/** `splits` includes a planned one, which the status doesn't show. Nodes complete it without the operator. */
+function findSplitProblems({ spec, status }: RDbCluster, splits: number): string[] {
+  const shards = Math.max(status?.shards?.total ?? 0, spec.shards + splits);
+  if (spec.persistence?.mode !== 'Log' || shards === spec.shards) return [];
+  return [
+    `persistence.mode is Log, and the shards of this cluster have split from ${spec.shards} into ${shards}, which ` +
+      `volumes can't store yet: set it to Disabled, or copy the data into a new cluster with shards: ${shards}`,
+  ];
 }
 
 function minInSyncOf({ minInSyncReplicas, replicationFactor }: RDbClusterSpec): number {

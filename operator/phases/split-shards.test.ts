@@ -78,6 +78,19 @@ describe('splits of shards', () => {
     expect(rule?.resourceNames).to.include(newLease);
   });
 
+  it('forbid volumes as soon as they are planned', async () => {
+    world.kubernetes.nodesSplit = false;
+    world.create(twoShards);
+    await world.settle();
+    const { uid } = world.get(resourceTypes.StatefulSet, 'demo').metadata;
+    world.editSpec({ persistence: { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } });
+    await world.reconcile();
+    world.kubernetes.nodesSplit = true;
+    await world.settle();
+    expect(world.reasonOf('Ready')).to.equal('ConfigurationInvalid');
+    expect(world.find(resourceTypes.StatefulSet, 'demo')?.metadata.uid).to.equal(uid);
+  });
+
   it('are planned again if somebody deletes the Lease of the new shard too early', async () => {
     world.kubernetes.nodesSplit = false;
     world.create(twoShards);
