@@ -97,12 +97,8 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   const { planned } = parsed;
   const splits = withLeases(cluster, readKnownSplits(ownConfigMap), parsed);
   const shardCount = cluster.spec.shards + splits.length - (planned === undefined ? 0 : 1);
-  // The volume of a node that should leave can have the last copy of a shard, even without a pod or a node Lease.
-  const storing = ordinalsOfClaims(cluster, claims).filter(
-    (ordinal) =>
-      ordinal >= wantedNodes(cluster) &&
-      isNamed({ shards: parsed.shards, shardCount }, nodeName(key.name, ordinal)),
-  );
+  const known = { cluster, claims, shardCount, shards: parsed.shards, statefulSet: ownSet };
+  const storing = findStoringOrdinals(known);
   return {
     cluster,
     statefulSet: ownSet,
@@ -156,10 +152,20 @@ export function stayingNodes({ nodes }: Observed): ObservedNode[] {
   return nodes.filter(({ isLeaving }) => !isLeaving);
 }
 
-function ordinalsOfClaims(cluster: RDbCluster, claims: readonly KubernetesObject[]): number[] {
+/** The volume of a node that should leave can have the last copy of a shard, even without a pod or a node Lease. */
+function findStoringOrdinals(
+  observed: Pick<Observed, 'cluster' | 'claims' | 'shardCount' | 'shards' | 'statefulSet'>,
+): number[] {
+  const { cluster, claims, shards, shardCount, statefulSet } = observed;
+  const { name } = cluster.metadata;
+  // Without shard Leases, only a StatefulSet with pods shows which nodes have already left.
+  const pods = Number(statefulSet?.spec?.['replicas'] ?? 0);
+  const end = shards.size < shardCount && pods > 0 ? pods : Number.POSITIVE_INFINITY;
   return keptClaims(claims)
     .filter((claim) => isOwnClaim(cluster, claim))
-    .flatMap(({ metadata }) => ordinalOf(cluster.metadata.name, nodeOfClaim(metadata.name)) ?? []);
+    .flatMap(({ metadata }) => ordinalOf(name, nodeOfClaim(metadata.name)) ?? [])
+    .filter((ordinal) => ordinal >= wantedNodes(cluster) && ordinal < end)
+    .filter((ordinal) => isNamed(observed, nodeName(name, ordinal)));
 }
 
 function observeNodes(

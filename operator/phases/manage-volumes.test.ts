@@ -64,6 +64,22 @@ describe('the volumes of a cluster', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
+  it('bring no former node back if a running cluster loses a Lease', async () => {
+    world.kubernetes.zones.set('host-3', 'z4');
+    world.create({ nodes: 4, replicationFactor: 2, persistence });
+    await world.settle();
+    world.api.setFault(({ resource, verb }) =>
+      resource === claims && verb === 'delete' ? { code: 403 } : undefined,
+    );
+    world.editSpec({ nodes: 3 });
+    await world.passMinutes(10);
+    expect(claimNames()).to.include('data-demo-3');
+    const { Lease, StatefulSet } = resourceTypes;
+    world.api.objects.delete(Lease, world.get(Lease, 'demo-shard-0') as never);
+    await world.reconcile();
+    expect(world.get(StatefulSet, 'demo').spec?.['replicas']).to.equal(3);
+  });
+
   it('keep the class that a policy has set in the StatefulSet', async () => {
     const { api } = world.tools;
     const { create } = api;
