@@ -140,7 +140,7 @@ const calculations = {
   __mul: (a: number, b: number) => a * b,
   __div: (a: number, b: number) => a / b,
   __mod: modulo,
-  __pow: raise,
+  __pow: computePower,
   __unm: (a: number) => -a,
 };
 
@@ -190,7 +190,7 @@ export function remainder(a: LuaValue, b: LuaValue, left?: string, right?: strin
 }
 
 /** As `pow` of C. JavaScript returns NaN for these powers of 1 and -1. */
-export function raise(base: number, exponent: number): number {
+export function computePower(base: number, exponent: number): number {
   return base === 1 || (base === -1 && Math.abs(exponent) === Infinity) ? 1 : base ** exponent;
 }
 

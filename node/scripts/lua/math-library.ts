@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import type { LuaArguments } from './lua-arguments.ts';
 import { libraryFunctions, readOnlyTable, returnOne } from './lua-libraries.ts';
-import { raise } from './lua-operators.ts';
+import { computePower } from './lua-operators.ts';
 import { throwArgument } from './lua-state.ts';
 import { noValues } from './lua-values.ts';
 
@@ -80,7 +80,7 @@ const functions = returnOne(
     atan2: (given) => Math.atan2(given.number(1), given.number(2)),
     fmod: (given) => given.number(1) % given.number(2),
     mod: (given) => given.number(1) % given.number(2),
-    pow: (given) => raise(given.number(1), given.number(2)),
+    pow: (given) => computePower(given.number(1), given.number(2)),
     ldexp: (given) => given.number(1) * 2 ** given.integer(2),
     max: (given) => findExtreme(given, 1),
     min: (given) => findExtreme(given, -1),
