@@ -173,7 +173,7 @@ export const limits = {
   copiesAgainMs: 500,
   /** A backup waits this long for a rollout of passwords or certificates. Longer: a stuck rollout prevents backups. */
   backupAwaitsLoginsMs: 600_000,
-  /** An adoption finds restored claims behind so many missing ones. Each costs a request in each reconcile until then. */
+  /** The search for restored claims skips this many missing ordinals in a row. Each costs one request per reconcile. */
   missingClaimsMax: 4,
   /** A pod that is not ready for this long has a fault. Before that, it may just be starting. */
   unhealthyAfterMs: 60_000,

@@ -19,10 +19,9 @@ import type { View } from './object-api.ts';
 import { annotations, nodeName, objectNames, ordinalOf } from './object-names.ts';
 import { parsedNodeLease, parsedShardLease } from './parsed-leases.ts';
 import { findLastSlots, readKnownSplits, type ShardSplit } from './plan/known-splits.ts';
-import { isNamed } from './plan/remaining-nodes.ts';
+import { findStoringOrdinals } from './plan/storing-nodes.ts';
 import type { RDbCluster } from './rdbcluster.ts';
 import { isExternalService } from './specs/services.ts';
-import { isOwnClaim, keptClaims, nodeOfClaim } from './specs/volumes.ts';
 import { wantedNodes } from './wanted-nodes.ts';
 
 export interface NodeLease {
@@ -150,22 +149,6 @@ export function wantedLastSlots({ cluster, splits, shardCount }: Observed): (num
 /** The nodes that the cluster should keep. */
 export function stayingNodes({ nodes }: Observed): ObservedNode[] {
   return nodes.filter(({ isLeaving }) => !isLeaving);
-}
-
-/** The volume of a node that should leave can have the last copy of a shard, even without a pod or a node Lease. */
-function findStoringOrdinals(
-  observed: Pick<Observed, 'cluster' | 'claims' | 'shardCount' | 'shards' | 'statefulSet'>,
-): number[] {
-  const { cluster, claims, shards, shardCount, statefulSet } = observed;
-  const { name } = cluster.metadata;
-  // Without shard Leases, only a StatefulSet with pods shows which nodes have already left.
-  const pods = Number(statefulSet?.spec?.['replicas'] ?? 0);
-  const end = shards.size < shardCount && pods > 0 ? pods : Number.POSITIVE_INFINITY;
-  return keptClaims(claims)
-    .filter((claim) => isOwnClaim(cluster, claim))
-    .flatMap(({ metadata }) => ordinalOf(name, nodeOfClaim(metadata.name)) ?? [])
-    .filter((ordinal) => ordinal >= wantedNodes(cluster) && ordinal < end)
-    .filter((ordinal) => isNamed(observed, nodeName(name, ordinal)));
 }
 
 function observeNodes(

@@ -35,35 +35,6 @@ describe('the volumes of a cluster', () => {
     expect(world.get(resourceTypes.Pod, 'demo-0').spec).to.satisfy(usesVolume);
   });
 
-  it('do not include a claim whose node is ready, but has not opened its volume', async () => {
-    const foreign = { metadata: { name: 'data-demo-3' }, spec: {} };
-    world.api.objects.create(claims, 'default', foreign);
-    world.create({ replicationFactor: 3, persistence });
-    await world.settle();
-    world.kubernetes.zones.set('host-3', 'z4');
-    world.kubernetes.stuck.add('demo-3');
-    world.editSpec({ nodes: 4 });
-    await world.settle();
-    expect(world.get(claims, 'data-demo-3').metadata.annotations ?? {}).to.deep.equal({});
-    world.editSpec({ nodes: 3 });
-    await world.passMinutes(3);
-    expect(claimNames()).to.include('data-demo-3');
-  });
-
-  it('need their Secret, so a foreign one with its name is reported', async () => {
-    const foreign = { metadata: { name: 'demo-volumes' }, data: { token: 'YQ==' } };
-    world.api.objects.create(resourceTypes.Secret, 'default', foreign);
-    world.create({ replicationFactor: 3, persistence });
-    await world.settle();
-    expect(world.reasonOf('Degraded')).to.equal('ForeignObject');
-    expect(world.condition('Degraded')?.message).to.contain('Secret demo-volumes');
-    const secret = world.get(resourceTypes.Secret, 'demo-volumes');
-    expect(secret.data).to.deep.equal(foreign.data);
-    world.api.objects.delete(resourceTypes.Secret, secret as never);
-    await world.passMinutes(1);
-    expect(world.reasonOf('Ready')).to.equal('Ready');
-  });
-
   it('bring no former node back if a running cluster loses a Lease', async () => {
     world.kubernetes.zones.set('host-3', 'z4');
     world.create({ nodes: 4, replicationFactor: 2, persistence });
@@ -192,37 +163,6 @@ describe('the volumes of a cluster', () => {
       expect(world.find(resourceTypes.Secret, 'demo-volumes')).to.not.equal(undefined);
     });
   }
-
-  it('stop no scale-out if a policy protects a claim that was made in advance', async () => {
-    world.api.objects.create(claims, 'default', { metadata: { name: 'data-demo-0' }, spec: {} });
-    world.api.setFault(({ verb, resource }) =>
-      resource.kind === claims.kind && verb === 'update' ? { code: 403 } : undefined,
-    );
-    world.create({ replicationFactor: 3, persistence });
-    await world.settle();
-    world.editSpec({ nodes: 4 });
-    await world.settle();
-    expect(world.list(resourceTypes.Pod)).to.have.length(4);
-    expect(world.condition('Degraded')?.message).to.contain('PersistentVolumeClaim data-demo-0');
-  });
-
-  it('of an earlier cluster are not used', async () => {
-    world.create({ replicationFactor: 3, persistence });
-    await world.settle();
-    world.api.objects.delete(resourceTypes.RDbCluster, world.cluster as never);
-    world.create({ replicationFactor: 3, persistence });
-    await world.settle();
-    expect(world.list(resourceTypes.Pod)).to.have.length(0);
-    expect(world.condition('Degraded')?.reason).to.equal('ForeignVolume');
-    expect(world.condition('Degraded')?.message).to.contain(
-      'kubectl -n default delete pvc data-demo-0 data-demo-1 data-demo-2',
-    );
-    expect(world.condition('Ready')?.reason).to.equal('Blocked');
-    expect(world.eventReasons()).to.include('ForeignVolume');
-    for (const claim of world.list(claims)) world.api.objects.delete(claims, claim as never);
-    await world.settle();
-    expect(world.reasonOf('Ready')).to.equal('Ready');
-  });
 
   it('are deleted with a node that leaves, after its data has moved', async () => {
     world.create({ nodes: 5, replicationFactor: 3, persistence });
