@@ -6,6 +6,8 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { makeLeases } from '../dev/make-leases.ts';
 import type { Serving } from '../engine/shard-functions.ts';
+import { NodeVolume } from '../persistence/node-volume.ts';
+import { FakeDisk } from '../persistence/testing/fake-disk.ts';
 import { followOrders, sendReport } from '../replication/agent-link.ts';
 import { replicationBounds } from '../replication/replication-memory.ts';
 import { ShardHost } from '../replication/shard-host.ts';
@@ -15,6 +17,11 @@ import { Agent } from './agent.ts';
 import { identityOf, TestLog, testClusterId } from './testing/support.ts';
 
 const shardCount = 6;
+
+interface TestNodeOptions {
+  readonly totalLoss?: 'Reset' | 'Hold';
+  readonly volume?: NodeVolume;
+}
 
 /** A node without a server: an agent, a shard host, and an engine that only records calls. */
 class TestNode implements AsyncDisposable {
@@ -26,13 +33,15 @@ class TestNode implements AsyncDisposable {
   readonly #host: ShardHost;
   readonly #endOrders: () => void;
 
-  constructor(server: MemoryLeases, identity: NodeIdentity, totalLoss: 'Reset' | 'Hold' = 'Reset') {
+  constructor(server: MemoryLeases, identity: NodeIdentity, options: TestNodeOptions = {}) {
+    const { totalLoss = 'Reset', volume } = options;
     this.identity = identity;
     let shared: LeaseStore | undefined;
     this.agent = new Agent({
       identity,
       shards: shardCount,
       minInSyncReplicas: () => 1,
+      hasVolume: volume !== undefined,
       store: server.client(identity.node),
       scheduler: realScheduler,
       wallMs: () => Date.now(),
@@ -63,11 +72,16 @@ class TestNode implements AsyncDisposable {
       onAbandoned: () => {},
       shardTime: { nowMs: () => 0, followLeader: () => {}, adjust: () => {} },
       network: undefined,
+      volume,
       onReport: (report) => sendReport(link, report),
     });
     followOrders({ link, host: this.#host, startServers: () => {} });
     this.#endOrders = () => link.orders.close();
     this.agent.start();
+  }
+
+  get volumeOpened(): Promise<void> {
+    return this.#host.volumeOpened;
   }
 
   get leads(): number[] {
@@ -118,8 +132,8 @@ describe('agent', () => {
     shards: shardCount,
   });
   const make = (count: number) => makeLeases(server.client('operator'), shape(count));
-  const start = (identity: NodeIdentity, totalLoss?: 'Reset' | 'Hold'): TestNode => {
-    const node = new TestNode(server, identity, totalLoss);
+  const start = (identity: NodeIdentity, options?: TestNodeOptions): TestNode => {
+    const node = new TestNode(server, identity, options);
     nodes.push(node);
     return node;
   };
@@ -184,6 +198,30 @@ describe('agent', () => {
     expect(node.agent.readiness().ready).to.equal(true);
   });
 
+  it('is not ready before its volume is open, even without shards', async () => {
+    await make(shardCount + 1);
+    const locking = Promise.withResolvers<void>();
+    const lock = Promise.withResolvers<Disposable>();
+    await using volume = new NodeVolume({
+      ...{ folder: 'data', disk: new FakeDisk(), scheduler: realScheduler },
+      owner: { node: `demo-${shardCount}`, hashSeedCheck: 'ab' },
+      lock: () => {
+        locking.resolve();
+        return lock.promise;
+      },
+      onWarning: () => {},
+      onFailure: () => {},
+    });
+    const node = start(identityOf(shardCount), { volume });
+    await Promise.all([locking.promise, node.topology(() => true)]);
+    expect(node.agent.readiness().reasons).to.deep.equal(['the volume is not open yet']);
+    lock.resolve({ [Symbol.dispose]: () => {} });
+    await node.volumeOpened;
+    // The answer follows the earlier messages of the host.
+    await node.agent.replicas();
+    expect(node.agent.readiness().ready).to.equal(true);
+  });
+
   it('starts the next generation, empty, after a restart of the container', async () => {
     await make(2);
     const first = start(identityOf(0));
@@ -208,10 +246,10 @@ describe('agent', () => {
 
   it('waits for a person under Hold, ready but not leading', async () => {
     await make(1);
-    const first = start(identityOf(0), 'Hold');
+    const first = start(identityOf(0), { totalLoss: 'Hold' });
     await first.topology(allLed);
     await first[Symbol.asyncDispose]();
-    const second = start(identityOf(0, 2), 'Hold');
+    const second = start(identityOf(0, 2), { totalLoss: 'Hold' });
     await second.log.has('total loss: the shard waits until its loss is accepted');
     await second.topology(allLed);
     expect(second.leads).to.deep.equal([]);

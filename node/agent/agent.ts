@@ -20,6 +20,7 @@ import {
   shardOfLeaseName,
 } from '@r-db/proto/leases.ts';
 import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
+import { unreachable } from '@r-db/proto/unreachable.ts';
 import type { FollowerState, FromHost, HostLink, Order } from '../replication/agent-link.ts';
 import { explainForeignLease } from '../replication/shard-lease.ts';
 import type { ShardReport } from '../replication/shard-reports.ts';
@@ -42,6 +43,8 @@ export interface AgentOptions {
   readonly shards: number;
   /** Current setting: the copies that must be in sync for a shard to accept writes. */
   readonly minInSyncReplicas: () => number;
+  /** The node is only ready after its shard host has opened the volume. */
+  readonly hasVolume?: boolean;
   readonly store: LeaseStore;
   readonly scheduler: Scheduler;
   /** Wall clock, milliseconds since 1970. */
@@ -96,6 +99,7 @@ export class Agent implements AsyncDisposable {
   readonly #allStopped = Promise.withResolvers<void>();
   #watch: LeaseWatch | undefined;
   #watchReady = false;
+  #isOpeningVolume: boolean;
   #lastQuestion = 0;
   #ended: readonly string[] | undefined;
   /** Shards assigned to this node when it started. */
@@ -109,6 +113,7 @@ export class Agent implements AsyncDisposable {
 
   constructor(options: AgentOptions) {
     this.#options = options;
+    this.#isOpeningVolume = options.hasVolume ?? false;
     const { store, scheduler, identity, log, wallMs, random } = options;
     const onRequest = options.onRequest ?? (() => {});
     this.#store = new SharedStore({
@@ -211,6 +216,7 @@ export class Agent implements AsyncDisposable {
       isolation: this.#isolation.problem,
       nodeLease: this.#nodeLease.state,
       watchReady: this.#watchReady,
+      isOpeningVolume: this.#isOpeningVolume,
       self: identity,
       minInSyncReplicas: minInSyncReplicas(),
       ended: new Set(this.#ended),
@@ -341,16 +347,26 @@ export class Agent implements AsyncDisposable {
   }
 
   #handleHostMessage(thread: Thread, message: FromHost): void {
-    if (message.kind === 'stopped') {
-      thread.stopped = true;
-      this.#checkStopped();
-      return;
+    switch (message.kind) {
+      case 'stopped':
+        thread.stopped = true;
+        this.#checkStopped();
+        return;
+      case 'volume-open':
+        this.#isOpeningVolume = false;
+        return;
+      case 'replicas':
+        this.#questions.get(message.question)?.(message);
+        return;
+      case 'report':
+        this.#handleReport(message.report);
+        return;
+      default:
+        unreachable(message);
     }
-    if (message.kind === 'replicas') {
-      this.#questions.get(message.question)?.(message);
-      return;
-    }
-    const { report } = message;
+  }
+
+  #handleReport(report: ShardReport): void {
     this.#reports.set(report.shard, report);
     for (const event of report.events) {
       this.#counters.count(event);

@@ -120,6 +120,7 @@ describe('readiness', () => {
     isolation: undefined,
     nodeLease: { kind: 'held' },
     watchReady: true,
+    isOpeningVolume: false,
     self: member('demo-0'),
     minInSyncReplicas: 1,
     ended: new Set<string>(),

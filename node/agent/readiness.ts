@@ -17,6 +17,8 @@ export interface ReadinessInput {
   readonly isolation: string | undefined;
   readonly nodeLease: NodeLeaseState;
   readonly watchReady: boolean;
+  /** The node has a volume, and can still refuse it. */
+  readonly isOpeningVolume: boolean;
   readonly self: Member;
   /** Copies that must be in sync for a write. */
   readonly minInSyncReplicas: number;
@@ -42,6 +44,7 @@ function reasonsOf(input: ReadinessInput): string[] {
   if (nodeLease.kind === 'waiting') return [nodeLease.reason];
   if (nodeLease.kind === 'superseded') return [`incarnation ${nodeLease.by} has the node's Lease`];
   if (!input.watchReady) return ['the shard Leases were not listed yet'];
+  if (input.isOpeningVolume) return ['the volume is not open yet'];
   const lacking = new Map<Lack, number[]>(lacks.map((lack) => [lack, []]));
   for (const [shard, lease] of input.assigned) {
     const lack = lackOf(lease, input);

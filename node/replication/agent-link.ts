@@ -35,6 +35,8 @@ export interface FollowerState {
 
 export type FromHost =
   | { readonly kind: 'report'; readonly report: ShardReport }
+  /** The host has accepted its volume, and knows the stored copies. */
+  | { readonly kind: 'volume-open' }
   /** The replicas that this node holds at this moment. */
   | {
       readonly kind: 'replicas';
@@ -50,7 +52,10 @@ export type FromHost =
 
 export interface FollowOrdersOptions {
   readonly link: HostLink;
-  readonly host: Pick<ShardHost, 'start' | 'shutdown' | 'replicas' | 'followers' | 'network'>;
+  readonly host: Pick<
+    ShardHost,
+    'start' | 'volumeOpened' | 'shutdown' | 'replicas' | 'followers' | 'network'
+  >;
   /** Opens the port for other nodes. */
   readonly startServers: () => void;
 }
@@ -59,6 +64,7 @@ export interface FollowOrdersOptions {
 export function followOrders({ link, host, startServers: listen }: FollowOrdersOptions): void {
   const send = (message: FromHost): void => link.orders.postMessage(message);
   let isShutDown = false;
+  void host.volumeOpened.then(() => send({ kind: 'volume-open' }));
   link.orders.on('message', (order: Order) => {
     switch (order.kind) {
       case 'start':

@@ -56,6 +56,7 @@ export class ShardHost implements AsyncDisposable {
   readonly #sharedNodes: SharedNodes;
   readonly #askTurnEnd: () => void;
   readonly #stopped = Promise.withResolvers<void>();
+  readonly #volumeOpened = Promise.withResolvers<void>();
   readonly #reports: ShardReports;
   /** Incarnations of this very pod that have certainly ended. Empty until `start`. */
   readonly #ended = new Set<Incarnation>();
@@ -236,6 +237,12 @@ export class ShardHost implements AsyncDisposable {
     const copies = await redirectDuring(volume.open(source), this.#redirects, this.#options);
     for (const [shard, names] of copies) this.#runners[shard]?.input({ kind: 'copy-found', names });
     if (!this.#closed) this.#watchLeases();
+    this.#volumeOpened.resolve();
+  }
+
+  /** Resolves when the volume is open. Without a volume, it never resolves. */
+  get volumeOpened(): Promise<void> {
+    return this.#volumeOpened.promise;
   }
 
   #watchLeases(): void {

@@ -154,6 +154,7 @@ export class NodeProcess {
       identity: this.identity,
       shards,
       minInSyncReplicas: () => this.#settings.minInSyncReplicas,
+      hasVolume: this.#settings.dataDirectory !== undefined,
       store,
       scheduler: schedulerOn(this.#clock),
       wallMs: this.#clock.nowMs,

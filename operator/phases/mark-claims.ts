@@ -25,7 +25,7 @@ export async function markClaims(context: Context): Promise<void> {
   const copies = copiesOf(observed);
   const inSync = new Set([...observed.shards.keys()].flatMap((shard) => [...copies(shard).inSync]));
   for (const { name, pod } of observed.nodes) {
-    // A node refuses a foreign volume before it gets a copy. Without shards, it can be ready even earlier.
+    // A copy in sync proves that the node has accepted the volume. Nodes refuse those of other applications.
     const isInUse = inSync.has(name) && usesVolume(pod?.spec);
     if (isInUse && !marked.has(claimOfNode(name))) await markClaim(context, claimOfNode(name));
   }
