@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
 import { simulateOperator } from './simulate-operator.ts';
+import { simulateVolumes } from './simulate-volumes.ts';
 
 const { values } = parseArgs({
   options: {
@@ -9,6 +10,7 @@ const { values } = parseArgs({
     from: { type: 'string', default: '1' },
     trace: { type: 'boolean', default: false },
     pauses: { type: 'boolean', default: false },
+    volumes: { type: 'boolean', default: false },
     break: { type: 'string' },
   },
 });
@@ -24,7 +26,9 @@ if (broken !== undefined && !Object.hasOwn(brokenReports, broken)) {
 }
 let failed = 0;
 for (let seed = from; seed < from + seeds; seed++) {
-  const { violation, trace } = await simulateOperator(seed, { broken, pauses: values.pauses });
+  const { violation, trace } = values.volumes
+    ? await simulateVolumes(seed)
+    : await simulateOperator(seed, { broken, pauses: values.pauses });
   if (values.trace) console.log(trace.join('\n'));
   if (violation === undefined) continue;
   failed += 1;

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
 import { simulateOperator } from './simulate-operator.ts';
+import { simulateVolumes } from './simulate-volumes.ts';
 
 describe('the simulated operator', () => {
   for (let seed = 1; seed <= randomRuns(40); seed++) {
@@ -14,6 +15,12 @@ describe('the simulated operator', () => {
   for (let seed = 1; seed <= randomRuns(20); seed++) {
     it(`loses nothing if two nodes pause and a third one fails (seed ${seed})`, async () => {
       expect((await simulateOperator(seed, { pauses: true })).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
+  for (let seed = 1; seed <= randomRuns(20); seed++) {
+    it(`keeps the data of volumes through hibernations and adoptions (seed ${seed})`, async () => {
+      expect((await simulateVolumes(seed)).violation).to.equal(undefined);
     }).timeout(120_000);
   }
 

@@ -3,30 +3,19 @@
  * while the spec changes at random and nodes fail. The same seed gives the same run.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { FakeObjects } from '@r-db/kubernetes/testing/fake-objects.ts';
+import type { FakeObjects } from '@r-db/kubernetes/testing/fake-objects.ts';
 import { listHolders, sameMember, shardOfLeaseName } from '@r-db/proto/leases.ts';
-import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { asImport } from '../jobs/rdbimport.ts';
 import { annotationOf, controllerOf, type KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { isApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { parsedShardLease } from '../parsed-leases.ts';
-import { nodeOfClaim } from '../specs/volumes.ts';
 import type { BrokenReport } from '../testing/fake-copies.ts';
-import { type SpecChange, World, type WorldApi } from '../testing/world.ts';
+import type { SpecChange, World, WorldApi } from '../testing/world.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
-import { LaggingView } from './lagging-view.ts';
-import { MemoryClient, type WriteFault } from './memory-client.ts';
+import { FaultyOperator, type SimulatedRun, Violation } from './faulty-operator.ts';
 import { simulationLimits } from './simulation-limits.ts';
-
-export interface SimulatedRun {
-  /** What went wrong, in a sentence. Undefined: nothing. */
-  readonly violation: string | undefined;
-  /** The actions, for a person who looks for the cause. */
-  readonly trace: readonly string[];
-}
 
 export interface SimulationOptions {
   readonly broken?: BrokenReport | undefined;
@@ -38,37 +27,24 @@ export async function simulateOperator(
   seed: number,
   options: SimulationOptions = {},
 ): Promise<SimulatedRun> {
-  const run = new Run(seed, options);
-  try {
+  const operator = new FaultyOperator(seed);
+  const run = new Run(operator, options);
+  return await operator.judgeScenario(async () => {
     await run.disturb();
     await run.settle();
     await run.rest();
-    return { violation: undefined, trace: run.trace };
-  } catch (error) {
-    if (!(error instanceof Violation)) throw error;
-    return { violation: error.message, trace: run.trace };
-  }
+  });
 }
-
-class Violation extends Error {}
 
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
-const resources = Object.values(resourceTypes);
-
 class Run {
-  readonly trace: string[] = [];
+  readonly #operator: FaultyOperator;
+  readonly #trace: string[];
   readonly #random: () => number;
   readonly #pauses: boolean;
-  readonly #objects = new FakeObjects();
+  readonly #objects: FakeObjects;
   readonly #world: World<WorldApi>;
-  readonly #view: LaggingView;
-  /** The caches of an operator that was paused, and does not know that another one has taken over. */
-  readonly #oldView: LaggingView;
-  /** Probability of a fault of each write. */
-  #faults = 0;
-  /** True after a simulated crash: the process writes nothing any more. */
-  #hasCrashed = false;
   /** True while a failure that the test has caused removes a pod. */
   #isPodFailing = false;
   #loss: string | undefined;
@@ -79,36 +55,20 @@ class Run {
   /** Nodes that have lost their power. */
   readonly #returning: string[] = [];
 
-  constructor(seed: number, { broken, pauses = false }: SimulationOptions) {
+  constructor(operator: FaultyOperator, { broken, pauses = false }: SimulationOptions) {
+    this.#operator = operator;
     this.#pauses = pauses;
-    this.#random = seededRandom(seed);
-    const objects = this.#objects;
-    const api = { objects, [Symbol.asyncDispose]: async () => {} };
-    this.#view = new LaggingView(objects, resources);
-    this.#oldView = new LaggingView(objects, resources);
-    this.#world = new World({
-      api,
-      client: new MemoryClient({ objects, faultOf: () => this.#chooseFault() }),
-      view: this.#view,
-      clockMs: () => simulationLimits.startMs,
-    });
-    objects.nowMs = () => this.#world.nowMs();
-    this.#world.kubernetes.graceMs = simulationLimits.graceMs;
+    this.#trace = operator.trace;
+    this.#random = operator.random;
+    this.#objects = operator.objects;
+    this.#world = operator.world;
     this.#world.kubernetes.copies.broken = broken;
     const end = { succeeds: true, output: '{"backup":"demo","bytes":1}' };
     this.#world.kubernetes.jobs.endOf = ({ metadata }) =>
       this.#mayEnd(metadata.name) && this.#random() < 0.5 ? end : undefined;
-    objects.onChange(({ resource, before, after }) => {
+    this.#objects.onChange(({ resource, before, after }) => {
       if (resource.kind === 'Pod' && after === undefined && before !== undefined) {
         this.#checkRemoval(before.metadata.name);
-      }
-      if (
-        resource.kind === 'PersistentVolumeClaim' &&
-        after === undefined &&
-        before !== undefined
-      ) {
-        this.trace.push(`the volume of ${nodeOfClaim(before.metadata.name)} is deleted`);
-        this.#world.kubernetes.copies.deleteVolume(nodeOfClaim(before.metadata.name));
       }
       if (resource.kind === 'Job' && before === undefined && after !== undefined) {
         this.#jobs.push(after.metadata.name);
@@ -118,11 +78,11 @@ class Run {
 
   /** Changes the spec, lets nodes fail, and interrupts the operator. */
   async disturb(): Promise<void> {
-    const factor = this.#pauses ? 3 : this.#choose([1, 2, 3]);
-    const nodes = factor + this.#choose([0, 1, 2]);
+    const factor = this.#pauses ? 3 : this.#operator.choose([1, 2, 3]);
+    const nodes = factor + this.#operator.choose([0, 1, 2]);
     this.#hasVolumes = this.#random() < 0.4;
     this.#world.create({
-      ...{ nodes, shards: this.#choose([3, 6, 12]), replicationFactor: factor },
+      ...{ nodes, shards: this.#operator.choose([3, 6, 12]), replicationFactor: factor },
       ...(this.#hasVolumes && { persistence }),
     });
     this.#world.createBackup({}, 'once');
@@ -133,24 +93,23 @@ class Run {
     }
     this.#world.splitsShards = true;
     if (this.#random() < 0.3) this.#world.loads.set(0, { operations: limits.hotShardOperations });
-    this.#faults = 0.05;
     for (let step = 0; step < simulationLimits.steps; step++) {
       this.#world.offsetMs += this.#random() * simulationLimits.stepMsMax;
       await this.#act(this.#random());
       if (this.#loss !== undefined) throw new Violation(this.#loss);
     }
-    this.#faults = 0;
+    this.#operator.hasFaults = false;
   }
 
   async #act(chance: number): Promise<void> {
     if (this.#returning.length > 0 && this.#random() < 0.2) this.#returnNode();
     if (this.#pauses && this.#random() < 0.2) this.#pauseOrFailNodes();
-    else if (chance < 0.45) await this.#reconcile(this.#view);
+    else if (chance < 0.45) await this.#operator.reconcile();
     else if (chance < 0.75) this.#world.kubernetes.act();
     else if (chance < 0.84) this.#editSpec();
     else if (chance < 0.85) this.#orderCutOver();
-    else if (chance < 0.9) this.#restartOperator();
-    else if (chance < 0.93) await this.#reconcileOld();
+    else if (chance < 0.9) this.#operator.restart();
+    else if (chance < 0.93) await this.#operator.reconcileOld();
     else if (chance < 0.95) this.#toggleHost();
     else if (chance < 0.98 && this.#hasVolumes) this.#failPower();
     else this.#failNode();
@@ -163,13 +122,12 @@ class Run {
     kubernetes.broken.clear();
     kubernetes.cordonedHosts.clear();
     this.#orderCutOver();
-    this.trace.push('all nodes and hosts are healthy again');
+    this.#trace.push('all nodes and hosts are healthy again');
     let quietMs = 0;
     let idleMs = 0;
     for (let round = 0; round < simulationLimits.settleRounds; round++) {
       const before = this.#objects.version;
-      this.#view.catchUp(() => 1);
-      await this.#reconcile(this.#view);
+      await this.#operator.reconcile();
       kubernetes.act();
       // While nothing changes, the operator reconciles less often.
       const { stepMsMax, quietStepMsMax } = simulationLimits;
@@ -203,48 +161,12 @@ class Run {
     const { restMinutes, restStepMinutes } = simulationLimits;
     for (let minute = 0; minute < restMinutes; minute += restStepMinutes) {
       this.#world.offsetMs += restStepMinutes * 60_000;
-      this.#view.catchUp(() => 1);
-      await this.#reconcile(this.#view);
+      await this.#operator.reconcile();
       if (this.#objects.version === before) continue;
       const last = this.#objects.changes.at(-1);
       const name = `${last?.resource.kind} ${(last?.after ?? last?.before)?.metadata.name}`;
       throw new Violation(`the operator writes ${name} at rest`);
     }
-  }
-
-  /** Afterwards, its caches can get the current state, which is old when it reconciles again. */
-  async #reconcileOld(): Promise<void> {
-    await this.#reconcile(this.#oldView);
-    if (this.#random() < 0.7) this.#oldView.catchUp(() => 1);
-  }
-
-  async #reconcile(view: LaggingView): Promise<void> {
-    const world = this.#world;
-    if (view === this.#view) view.catchUp(this.#faults === 0 ? () => 1 : this.#random);
-    this.#hasCrashed = false;
-    this.trace.push(view === this.#view ? 'reconcile' : 'an old operator reconciles');
-    try {
-      await world.reconcile({ view });
-    } catch (error) {
-      if (!isApiError(error)) throw error;
-      this.trace.push(`failed: ${error.message}`);
-    }
-    if (this.#hasCrashed) this.#restartOperator();
-  }
-
-  #restartOperator(): void {
-    this.trace.push('the operator restarts');
-    this.#hasCrashed = false;
-    this.#world.restartOperator();
-  }
-
-  #chooseFault(): WriteFault | undefined {
-    if (this.#hasCrashed) return 'rejected';
-    if (this.#random() >= this.#faults) return undefined;
-    this.#hasCrashed = this.#random() < 0.3;
-    const fault = this.#choose(['rejected', 'lost'] as const);
-    this.trace.push(`${fault} write${this.#hasCrashed ? ', then a crash' : ''}`);
-    return fault;
   }
 
   /** An import follows its source until somebody orders the cluster to take over. */
@@ -255,7 +177,7 @@ class Run {
   }
 
   #orderCutOver(): void {
-    this.trace.push('the cluster takes over');
+    this.#trace.push('the cluster takes over');
     this.#world.edit(resourceTypes.RDbImport, 'takeover', (one) => ({
       ...one,
       spec: { ...one.spec, cutOver: true },
@@ -264,28 +186,33 @@ class Run {
 
   #editSpec(): void {
     const { nodes, replicationFactor, autoscaling } = this.#world.cluster.spec;
-    const factor = this.#choose([1, 2, 3]);
+    const factor = this.#operator.choose([1, 2, 3]);
     const minNodes = replicationFactor;
     const limited = { minNodes, maxNodes: minNodes + 2, scaleInDelaySeconds: 300 };
     const changes: readonly SpecChange[] = [
-      { nodes: replicationFactor + this.#choose([0, 1, 2, 3]) },
+      { nodes: replicationFactor + this.#operator.choose([0, 1, 2, 3]) },
       { replicationFactor: Math.min(nodes, autoscaling?.minNodes ?? nodes, factor) },
-      { autoscaling: this.#choose([undefined, limited]) },
-      { image: this.#choose(['rdb.dev/r-db:a', 'rdb.dev/r-db:b']) },
-      { rebalance: { mode: this.#choose(['Automatic', 'Disabled']), maxConcurrentMoves: 2 } },
-      { podMetadata: { labels: { turn: String(this.trace.length) } } },
+      { autoscaling: this.#operator.choose([undefined, limited]) },
+      { image: this.#operator.choose(['rdb.dev/r-db:a', 'rdb.dev/r-db:b']) },
+      {
+        rebalance: {
+          mode: this.#operator.choose(['Automatic', 'Disabled']),
+          maxConcurrentMoves: 2,
+        },
+      },
+      { podMetadata: { labels: { turn: String(this.#trace.length) } } },
     ];
-    const change = this.#choose(changes);
+    const change = this.#operator.choose(changes);
     // With autoscaling, full nodes cause more of them, and empty ones fewer.
-    this.#world.memoryUsed = this.#choose([0, 0.9]);
-    this.trace.push(`spec: ${JSON.stringify(change)}, memory used: ${this.#world.memoryUsed}`);
+    this.#world.memoryUsed = this.#operator.choose([0, 0.9]);
+    this.#trace.push(`spec: ${JSON.stringify(change)}, memory used: ${this.#world.memoryUsed}`);
     this.#world.editSpec(change);
   }
 
   #toggleHost(): void {
     const { cordonedHosts, zones } = this.#world.kubernetes;
-    const host = this.#choose([...zones.keys()]);
-    this.trace.push(`${host} is ${cordonedHosts.has(host) ? 'back' : 'cordoned'}`);
+    const host = this.#operator.choose([...zones.keys()]);
+    this.#trace.push(`${host} is ${cordonedHosts.has(host) ? 'back' : 'cordoned'}`);
     if (!cordonedHosts.delete(host)) cordonedHosts.add(host);
   }
 
@@ -293,7 +220,7 @@ class Run {
   #failPower(): void {
     const { kubernetes } = this.#world;
     const pods = this.#pods().map(({ metadata }) => metadata.name);
-    this.trace.push('all nodes lose their power');
+    this.#trace.push('all nodes lose their power');
     for (const pod of pods) kubernetes.breakPod(pod);
     kubernetes.copies.losePower(this.#random);
     this.#returning.push(...pods);
@@ -302,9 +229,9 @@ class Run {
   /** One node has its power again. */
   #returnNode(): void {
     const { kubernetes } = this.#world;
-    const node = this.#choose(this.#returning);
+    const node = this.#operator.choose(this.#returning);
     this.#returning.splice(this.#returning.indexOf(node), 1);
-    this.trace.push(`${node} returns`);
+    this.#trace.push(`${node} returns`);
     kubernetes.broken.delete(node);
     kubernetes.restartContainer(node);
   }
@@ -315,14 +242,14 @@ class Run {
     const pods = this.#pods();
     if (pods.some(({ metadata }) => metadata.deletionTimestamp !== undefined)) return;
     if (this.#returning.length > 0) return;
-    const pod = this.#choose(pods.map(({ metadata }) => metadata.name));
+    const pod = this.#operator.choose(pods.map(({ metadata }) => metadata.name));
     if (kubernetes.broken.size > 0) {
-      this.trace.push('the broken node recovers');
+      this.#trace.push('the broken node recovers');
       kubernetes.broken.clear();
       return;
     }
     if (pod === undefined || this.#onlyCopies(pod).length > 0 || !this.#areAllInSync()) return;
-    this.#causeFailure(pod, this.#choose(['breaks', 'restarts', 'vanishes'] as const));
+    this.#causeFailure(pod, this.#operator.choose(['breaks', 'restarts', 'vanishes'] as const));
   }
 
   /** Pauses two nodes. During their pause, another node fails if a living process has all of its data. */
@@ -332,7 +259,7 @@ class Run {
     if (pods.some(({ deletionTimestamp }) => deletionTimestamp !== undefined)) return;
     if (this.#returning.length > 0) return;
     const chooseRunning = () =>
-      this.#choose(pods.filter(({ name }) => !kubernetes.broken.has(name)))?.name;
+      this.#operator.choose(pods.filter(({ name }) => !kubernetes.broken.has(name)))?.name;
     if (kubernetes.broken.size === 0 && pods.length > 2 && this.#areAllInSync()) {
       this.#causeFailure(chooseRunning(), 'breaks');
       this.#causeFailure(chooseRunning(), 'breaks');
@@ -343,12 +270,12 @@ class Run {
       listHolders(content).some((one) => one.node !== pod && kubernetes.keepsCopy(one)),
     );
     if (kubernetes.broken.size !== 2 || pod === undefined || !isSurvived) return;
-    this.#causeFailure(pod, this.#choose(['restarts', 'vanishes'] as const));
+    this.#causeFailure(pod, this.#operator.choose(['restarts', 'vanishes'] as const));
   }
 
   #causeFailure(pod: string, kind: 'breaks' | 'restarts' | 'vanishes'): void {
     const { kubernetes } = this.#world;
-    this.trace.push(`${pod} ${kind}`);
+    this.#trace.push(`${pod} ${kind}`);
     this.#isPodFailing = true;
     if (kind === 'breaks') kubernetes.breakPod(pod);
     if (kind === 'restarts') kubernetes.restartContainer(pod);
@@ -442,10 +369,6 @@ class Run {
     if (this.#hasVolumes) return this.#world.kubernetes.copies.losses[0];
     const lost = all.findIndex(({ generation }) => generation > 1);
     return lost >= 0 ? `shard ${lost} has lost its data` : undefined;
-  }
-
-  #choose<T>(items: readonly T[]): T {
-    return items[Math.floor(this.#random() * items.length)] as T;
   }
 }
 

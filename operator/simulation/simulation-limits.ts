@@ -4,12 +4,18 @@ export const simulationLimits = {
   startMs: Date.parse('2026-01-01T00:00:00Z'),
   /** Random actions before the cluster must settle. */
   steps: 60,
+  /** The same for the simulation of volumes. An adoption alone takes many steps. */
+  volumeSteps: 150,
   /** Longest virtual time between two actions. Above the time that a free shard waits for its node. */
   stepMsMax: 15_000,
+  /** Probability that a write of the operator is rejected, or loses its answer. */
+  writeFaultChance: 0.05,
   /** Time for which a deleted pod still serves. */
   graceMs: 10_000,
   /** Reconciles until the cluster must be as its spec describes it. */
   settleRounds: 900,
+  /** The same for the simulation of volumes, which doesn't wait for splits. */
+  volumeRounds: 150,
   /**
    * Virtual time without a write after which the cluster counts as settled. It is longer than the pause
    * after a split.
