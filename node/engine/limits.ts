@@ -87,6 +87,13 @@ export const engineLimits = {
   /** Work between two readings of the clock, each of which is a system call. */
   overtimeCheckWork: 256,
   /**
+   * Processor time of a transaction, however little work was counted. It only ends one with a command whose work is
+   * underestimated. More: the leader loses its shards. Less: transactions with long values fail on slow machines.
+   */
+  transactionMicrosecondsMax: 400_000,
+  /** Commands between two readings of the clock for that limit. Short ones, such as GET, don't count. */
+  transactionCheckCommands: 16,
+  /**
    * Processor time after the first script of a transaction, however little work was counted. Less: ordinary
    * transactions fail on slow machines, or before the scripts are optimized.
    */

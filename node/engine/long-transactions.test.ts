@@ -52,15 +52,17 @@ describe('a transaction with more work than the longest command', () => {
   }
 
   it('is undone when its time ends, and the next one has its own time', () => {
-    const harness = makeTimed(5_000);
+    const harness = makeTimed(2_000);
     expect(execute(harness, hashes)).to.match(refused);
     expect(run(harness, ['EXISTS', '{t}0'])).to.equal(':0\r\n');
     expect(execute(harness, hashes.slice(0, 2200))).to.match(/^\*2200\r/);
   });
 
-  it('needs no time for GET and SET, or for the work of one command', () => {
-    const harness = makeTimed(1e6);
+  it('needs no overtime for GET and SET, or for the work of one command', () => {
     const strings = numbers(10_000).map((key) => ['SET', `{t}s${key}`, 'v']);
+    expect(execute(makeTimed(1e6), strings)).to.match(/^\*10000\r/);
+    // The readings of this clock take six times the overtime.
+    const harness = makeTimed(2_000);
     expect(execute(harness, [...strings, ...hashes.slice(0, 2000)])).to.match(/^\*12000\r/);
   });
 
@@ -75,4 +77,43 @@ describe('a transaction with more work than the longest command', () => {
     const messages = numbers(4000).map((text) => ['PUBLISH', 'news', text]);
     expect(execute(makeTimed(), messages)).to.match(refused);
   });
+});
+
+describe('a transaction with few arguments', () => {
+  const repeat = (times: number, ...words: string[]): Commands => Array(times).fill(words);
+
+  it('is undone if its commands are much slower than their counted work', () => {
+    const harness = makeTimed(100_000);
+    expect(execute(harness, repeat(200, 'INCR', '{t}a'))).to.match(refused);
+    expect(execute(harness, repeat(50, 'INCR', '{t}a'))).to.match(/^\*50\r\n:1\r/);
+  });
+
+  for (const [type, add, scan] of [
+    ['hash', (name: string) => ['HSET', '{t}c', name, '1'], 'HSCAN'],
+    ['set', (name: string) => ['SADD', '{t}c', name], 'SSCAN'],
+    ['sorted set', (name: string) => ['ZADD', '{t}c', '1', name], 'ZSCAN'],
+  ] as const) {
+    it(`is charged for the elements of a ${type} that a scan skips`, () => {
+      const harness = makeTimed();
+      for (const name of numbers(10_000)) run(harness, add(name));
+      const words = [scan, '{t}c', '0', 'MATCH', 'x', 'COUNT', '1000000'];
+      expect(execute(harness, repeat(20, ...words))).to.match(refused);
+      expect(execute(harness, repeat(3, ...words))).to.match(/^\*3\r/);
+    });
+  }
+
+  it('does not read a long value that LCS compares with an empty one', () => {
+    const harness = makeTimed();
+    run(harness, ['SETRANGE', '{t}long', String(8 << 20), 'x']);
+    const before = process.cpuUsage();
+    for (const keys of [
+      ['{t}long', '{t}none'],
+      ['{t}none', '{t}long'],
+    ]) {
+      const reply = execute(harness, repeat(500, 'LCS', ...keys, 'LEN'));
+      expect(reply).to.equal(`*500\r\n${':0\r\n'.repeat(500)}`);
+    }
+    // It takes some milliseconds. Reading the value each time would take over ten seconds.
+    expect(process.cpuUsage(before).user).to.be.below(2_000_000);
+  }).timeout(120_000);
 });

@@ -310,6 +310,7 @@ export const expensiveCommands: Readonly<Record<string, (() => Buffer) | readonl
     one('SET', '{t}a', mebibytes(1)),
     pipeline(10, () => ['LCS', '{t}a', '{t}b']),
     pipeline(10, () => ['LCS', '{t}b', '{t}a']),
+    pipeline(100, () => ['LCS', '{t}a', '{t}missing']),
   ),
   RENAME: all(
     long,

@@ -19,7 +19,7 @@ import {
   WORD_NOVALUES,
 } from '../generated/constants';
 import { numberScratch, Thread } from '../arena-layout';
-import { countMatchWork, fail, PROCEED } from '../commands/command-access';
+import { countMatchWork, countSearchWork, fail, PROCEED } from '../commands/command-access';
 import { failNotAnInteger } from '../commands/increments';
 import { argumentAt, argumentLength, optionAt } from '../commands/names';
 import { exceedsMatchSteps, matchesGlob } from '../memory/match-glob';
@@ -125,14 +125,18 @@ function replyScanned(
   const start = thread.out;
   const canBeGone = canExpire(target);
   let bytes: u64 = 64;
+  let visited: u32 = 0;
   selectFirst(target, <u32>cursor);
   do {
     for (let at = target.page; at < target.end; at = elementEnd(at, width)) {
+      visited++;
       if (isBetween(at, cursor, next) && !(canBeGone && isGone(thread, itemEnd(at)))) {
         bytes += replyBytesOfItem(at) + (withValues ? replyBytesOfItem(itemEnd(at)) : 0);
       }
     }
   } while (selectNext(target, next));
+  // Each element is hashed twice, also if the reply omits it.
+  countSearchWork(thread, visited >> 3);
   const room = beginReply(thread, bytes);
   if (room != PROCEED) return room;
   replyCursor(thread, next == CURSOR_END ? 0 : next);

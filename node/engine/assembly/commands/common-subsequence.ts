@@ -116,6 +116,8 @@ export function longestCommonSubsequence(thread: Thread): i32 {
   self.a = a == 0 ? 0 : valueBytes(a, textScratch(thread));
   self.bLength = b == 0 ? 0 : valueLength(b, otherScratch(thread));
   self.b = b == 0 ? 0 : valueBytes(b, otherScratch(thread));
+  // Nothing is common with an empty value. Its product is 0, so no limit would cover the other one.
+  if (self.aLength == 0 || self.bLength == 0) self.aLength = self.bLength = 0;
   // A row has at least one word, however short the second value is.
   const cells = <u64>self.aLength * ((self.bLength + 63) & ~63);
   if (cells > LCS_CELLS_MAX) return fail(thread, MESSAGE_LCS_TOO_LONG, MESSAGE_LCS_TOO_LONG_LENGTH);

@@ -18,6 +18,8 @@ import {
   OVERTIME_MICROSECONDS_MAX,
   OVERTIME_SCRIPT_WORK_MAX,
   SCRIPT_ENTRIES_MAX,
+  TRANSACTION_CHECK_COMMANDS,
+  TRANSACTION_MICROSECONDS_MAX,
   TRANSACTION_SCRIPT_MICROSECONDS_MAX,
   TRANSACTION_SCRIPT_WORK_MAX,
   TRANSACTION_WRITTEN_BYTES_MAX,
@@ -40,6 +42,10 @@ class TransactionBudget {
   writtenBytes: u64;
   /** The part of `writtenBytes` that scripts have written. */
   scriptBytes: u64;
+  /** The processor time at which the run ends, whatever work was counted. 0: the clock was not read yet. */
+  endsAtMicroseconds: f64;
+  /** Commands since the last check of `endsAtMicroseconds`. */
+  uncheckedCommands: u32;
 }
 
 // @ts-ignore: decorator
@@ -60,11 +66,14 @@ export function resetBudget(thread: Thread): void {
   budget.checkedWork = thread.work;
   budget.writtenBytes = 0;
   budget.scriptBytes = 0;
+  budget.endsAtMicroseconds = 0;
+  budget.uncheckedCommands = 0;
 }
 
 /** Whether another command can run. `entries` is the number of records that the run has written. */
 export function hasBudgetLeft(thread: Thread, entries: u32): bool {
   const budget = budgetOf(thread);
+  if (budget.uncheckedCommands >= TRANSACTION_CHECK_COMMANDS && !hasTimeLeft(budget)) return false;
   if (thread.work <= budget.workLimit) return true;
   if (thread.work > budget.workLimit + budget.overtimeWork) return false;
   if (entries > SCRIPT_ENTRIES_MAX) return false;
@@ -73,6 +82,14 @@ export function hasBudgetLeft(thread: Thread, entries: u32): bool {
   const transaction = transactionOf(thread);
   beginOvertime(transaction);
   return readCpuMicroseconds() <= transaction.endsAtMicroseconds;
+}
+
+/** Work is only an estimate. A mistake in that of one command must not let a client block the thread. */
+function hasTimeLeft(budget: TransactionBudget): bool {
+  budget.uncheckedCommands = 0;
+  const now = readCpuMicroseconds();
+  if (budget.endsAtMicroseconds == 0) budget.endsAtMicroseconds = now + <f64>TRANSACTION_MICROSECONDS_MAX;
+  return now <= budget.endsAtMicroseconds;
 }
 
 /** Counts written bytes. Returns false if the batch no longer fits into a frame for followers. */
@@ -86,6 +103,7 @@ export function chargeWrites(thread: Thread, bytes: u64): bool {
 export function chargeCommand(thread: Thread, workBefore: u32): void {
   const budget = budgetOf(thread);
   if (isShort(thread.command)) budget.workLimit += thread.argc;
+  else budget.uncheckedCommands++;
   budget.overtimeWork += overtimeWorkOf(thread, thread.work - workBefore);
 }
 
