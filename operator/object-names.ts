@@ -49,6 +49,8 @@ export const annotations = {
   acceptDataLoss: 'rdb.dev/accept-data-loss',
   /** On the RDbCluster, set by a person: UID of the deleted cluster whose volumes it should use. */
   adoptVolumes: 'rdb.dev/adopt-volumes',
+  /** On a claim: UID of the deleted cluster from which its cluster has adopted it. */
+  adoptedFrom: 'rdb.dev/adopted-from',
   /** On the RDbCluster, set by a person: the ID of a proposal in `status.rebalance`. */
   approveRebalance: 'rdb.dev/approve-rebalance',
 } as const;

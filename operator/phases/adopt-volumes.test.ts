@@ -287,6 +287,25 @@ describe('the volumes of a deleted cluster', () => {
     expectContinued(2);
   });
 
+  for (const marked of [1, 3]) {
+    it(`serve a third cluster if the second one is deleted after it has marked ${marked} claims`, async () => {
+      await start();
+      const uid = await recreate();
+      annotate(uid);
+      let updates = 0;
+      world.api.setFault(({ verb, resource }) =>
+        verb === 'update' && resource === claims && ++updates > marked ? { code: 403 } : undefined,
+      );
+      await world.reconcile().catch(() => undefined);
+      world.api.setFault(() => undefined);
+      await recreate();
+      expect(advice()).to.contain(`${annotations.adoptVolumes}=${uid}`);
+      annotate(uid);
+      await world.settle();
+      expectContinued(2);
+    });
+  }
+
   it('wait for enough nodes, because the operator would delete the other volumes', async () => {
     await start({ nodes: 5 });
     annotate(await recreate({ nodes: 3 }));

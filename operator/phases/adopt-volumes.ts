@@ -83,7 +83,8 @@ function findObstacle(
 ): string | undefined {
   const { name, namespace } = cluster.metadata;
   const isOfStored = (claim: KubernetesObject) =>
-    [undefined, stored?.uid].includes(annotationOf(claim, annotations.clusterId));
+    [undefined, stored?.uid].includes(annotationOf(claim, annotations.clusterId)) ||
+    annotationOf(claim, annotations.adoptedFrom) === stored?.uid;
   if (stored === undefined || !foreign.every(isOfStored)) {
     return `No cluster can use it, because Secret ${objectNames(name).volumeSecret} does not describe these volumes`;
   }
@@ -123,7 +124,10 @@ async function claimVolumes(
     occasion: uid,
   });
   for (const claim of claims) {
-    await tools.api.replace(PersistentVolumeClaim, asOwnClaim(cluster, claim));
+    // The Secret names the old cluster until all claims are marked. This cluster can be deleted before that.
+    const texts = { ...claim.metadata.annotations, [annotations.adoptedFrom]: uid };
+    const adopted = { ...claim, metadata: { ...claim.metadata, annotations: texts } };
+    await tools.api.replace(PersistentVolumeClaim, asOwnClaim(cluster, adopted));
   }
   requestRecheck(findings, limits.failoverSettledMs);
 }
