@@ -209,6 +209,17 @@ describe('the volumes of a deleted cluster', () => {
     }
   });
 
+  it('serve a new one if their Secret was deleted during a hibernation', async () => {
+    await start();
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    world.api.objects.delete(Secret, world.get(Secret, 'demo-volumes') as never);
+    await world.settle();
+    annotate(await recreate());
+    await world.settle();
+    expectContinued(2);
+  });
+
   it('keep their Secret as long as any claim exists', async () => {
     await start({ nodes: 1, replicationFactor: 1 });
     world.editSpec({ nodes: 3, replicationFactor: 3 });

@@ -15,6 +15,7 @@ import { isHibernating } from '../plan/judge-hibernation.ts';
 import type { Context } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
+import { describeVolumes } from './describe-volumes.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { updateStoppedVolumes } from './manage-volumes.ts';
 
@@ -26,7 +27,8 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   const { cluster, observed, findings, tools } = context;
   recordStoppedShards(context);
   // The volumes are unreadable without its hash seed, and no running node could restore that.
-  await ensurePeerSecret(context);
+  const secret = await ensurePeerSecret(context);
+  if (secret !== undefined) await describeVolumes(context, secret);
   await updateStoppedVolumes(context);
   const ordinals = observed.nodes.map(({ ordinal }) => ordinal);
   const shards = Math.min(observed.shardCount + 1, shardsMax);
