@@ -22,6 +22,7 @@ import { findLastSlots, readKnownSplits, type ShardSplit } from './plan/known-sp
 import { findStoringOrdinals } from './plan/storing-nodes.ts';
 import type { RDbCluster } from './rdbcluster.ts';
 import { isExternalService } from './specs/services.ts';
+import { isClaimOfNode } from './specs/volumes.ts';
 import { wantedNodes } from './wanted-nodes.ts';
 
 export interface NodeLease {
@@ -80,7 +81,7 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   const key = keyOf(cluster);
   const { namespace } = key;
   const names = objectNames(key.name);
-  const [statefulSet, configMap, budget, services, claims, pods, leases] = await Promise.all([
+  const [statefulSet, configMap, budget, services, labelled, pods, leases] = await Promise.all([
     view.get(resourceTypes.StatefulSet, { namespace, name: names.statefulSet }),
     view.get(resourceTypes.ConfigMap, { namespace, name: names.configMap }),
     view.get(resourceTypes.PodDisruptionBudget, { namespace, name: names.disruptionBudget }),
@@ -89,6 +90,7 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
     view.listOfCluster(resourceTypes.Pod, key),
     view.listOfCluster(resourceTypes.Lease, key),
   ]);
+  const claims = labelled.filter((claim) => isClaimOfNode(cluster, claim));
   const unreadable: string[] = [];
   const parsed = readLeases(cluster, leases, unreadable);
   const ownSet = isOwn(cluster, statefulSet) ? statefulSet : undefined;

@@ -30,6 +30,26 @@ describe('volumes, if others have created objects with their names,', () => {
     expect(claimNames()).to.include('data-demo-3');
   });
 
+  it('do not include a copy of a claim that has kept its labels and annotations', async () => {
+    world.create({ replicationFactor: 3, nodes: 4, persistence });
+    await world.settle();
+    const { metadata, spec } = world.get(claims, 'data-demo-3');
+    const { labels, annotations } = metadata;
+    const names = ['copy-demo-3', 'data-demo-3-old'];
+    for (const name of names) {
+      const copy = { metadata: { name, labels, annotations }, spec };
+      world.api.objects.create(claims, 'default', copy as never);
+    }
+    world.editSpec({ nodes: 3, persistence: { ...persistence, whenDeleted: 'Delete' } });
+    await world.passMinutes(3);
+    expect(claimNames()).to.include.members(names).and.not.to.include('data-demo-3');
+    world.api.objects.delete(resourceTypes.RDbCluster, world.cluster as never);
+    expect(claimNames()).to.have.members(names);
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
   it('need their Secret, so a foreign one with its name is reported', async () => {
     const foreign = { metadata: { name: 'demo-volumes' }, data: { token: 'YQ==' } };
     world.api.objects.create(resourceTypes.Secret, 'default', foreign);

@@ -5,7 +5,7 @@
 import type { V1Container, V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { containsJson, type Json, type JsonObject } from '../canonical-json.ts';
 import { annotationOf, type KubernetesObject } from '../kubernetes-objects.ts';
-import { annotations, dataDirectory, ownedLabels } from '../object-names.ts';
+import { annotations, dataDirectory, ordinalOf, ownedLabels } from '../object-names.ts';
 import { canonicalQuantity } from '../quantity.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Persistence } from '../resolve-spec.ts';
@@ -20,6 +20,11 @@ export function claimOfNode(node: string): string {
 
 export function nodeOfClaim(claim: string): string {
   return claim.slice(volumeName.length + 1);
+}
+
+/** A copy of a claim can have the same labels and annotations. Only its name shows that no node uses it. */
+export function isClaimOfNode(cluster: RDbCluster, { metadata }: KubernetesObject): boolean {
+  return ordinalOf(claimOfNode(cluster.metadata.name), metadata.name) !== undefined;
 }
 
 /** Adds the volume to a pod template. Without persistence, the template stays as it is. */
