@@ -2,6 +2,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
+import type { View } from '../object-api.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { World } from '../testing/world.ts';
 
@@ -211,6 +212,28 @@ describe('hibernation', () => {
     await world.settle();
     expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(0);
     expect(world.reasonOf('Restored')).to.equal('RestoreComplete');
+  });
+
+  it('waits for a restore that cannot begin before the last pod is ready', async () => {
+    const restoreFrom = { from: { claimName: 'backups' } };
+    world.kubernetes.broken.add('demo-2');
+    world.create({ replicationFactor: 3, persistence, hibernate: true, restoreFrom });
+    await world.passMinutes(2);
+    expect(world.reasonOf('Ready')).to.equal('AwaitingRestore');
+    world.kubernetes.broken.clear();
+    world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '' });
+    await world.settle();
+    expect(world.reasonOf('Restored')).to.equal('RestoreComplete');
+    expect(world.reasonOf('Ready')).to.equal('Hibernating');
+  });
+
+  it('waits for a restore whose Job the cache still lacks', async () => {
+    world.create({ persistence, hibernate: true, restoreFrom: { from: { claimName: 'backups' } } });
+    await world.settle();
+    const get: View['get'] = async (resource, key) =>
+      resource === resourceTypes.Job ? undefined : await world.view.get(resource, key);
+    await world.reconcile({ view: { ...world.view, get } });
+    expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(3);
   });
 
   it('follows a change of whenDeleted, so that a deletion keeps the volumes', async () => {

@@ -14,14 +14,19 @@ import { isTerminating } from './pod-health.ts';
  * volumes in the place of deleted ones.
  */
 export function isHibernating(context: Context): boolean {
-  const { cluster, observed, resolved, findings } = context;
+  const { cluster, observed, resolved } = context;
   if (cluster.spec.hibernate !== true || resolved.persistence === undefined) return false;
   if (hasPodsWithoutSet(context) || awaitsFirstData(context)) return false;
   const isStopped = observed.statefulSet?.spec?.['replicas'] === 0;
   if (!isStopped && (cluster.spec.paused || resolved.problems.length > 0)) return false;
-  if (!isStopped && isRunning(findings.restoreJob)) return false;
+  if (!isStopped && isRestoreDue(context)) return false;
   if (!isStopped && observed.nodes.some((node) => hasDeletedClaim(observed, node))) return false;
   return observed.nodes.every(({ pod }) => pod === undefined || usesVolume(pod.spec));
+}
+
+/** A cluster can be available before its Job begins, and the cache can lack a new Job. */
+function isRestoreDue({ findings: { restoreJob, awaitsRestore } }: Context): boolean {
+  return restoreJob === undefined ? awaitsRestore === true : isRunning(restoreJob);
 }
 
 /** Only a StatefulSet can stop pods. */
