@@ -83,6 +83,16 @@ describe('the volumes of a cluster', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
+  it('keep their limit when they grow, because Kubernetes refuses its removal', async () => {
+    const resources = { requests: { storage: '2Gi' }, limits: { storage: '10Gi' } };
+    const claim = { metadata: { name: 'data-demo-0' }, spec: { resources } };
+    world.api.objects.create(claims, 'default', claim);
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    const grown = { ...resources, requests: { storage: '3072Mi' } };
+    expect(world.get(claims, 'data-demo-0').spec?.['resources']).to.deep.equal(grown);
+  });
+
   it('need not grow if they are larger than their claims have requested', async () => {
     world.create({ replicationFactor: 3, persistence });
     await world.settle();

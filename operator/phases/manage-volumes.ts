@@ -5,6 +5,7 @@
 import type { V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
+import type { JsonObject } from '../canonical-json.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
@@ -158,7 +159,8 @@ function withOwner(
 function withSize(claim: KubernetesObject, { size }: Persistence): KubernetesObject {
   const { requested, capacity } = readSizes(claim);
   if (isAtLeast(requested, { size }) || isAtLeast(capacity, { size })) return claim;
-  const grown = { requests: { storage: size } };
+  const resources = claim.spec?.['resources'] as JsonObject | undefined;
+  const grown = { ...resources, requests: { storage: size } };
   return { ...claim, spec: { ...claim.spec, resources: grown } };
 }
 
