@@ -220,6 +220,22 @@ describe('the volumes of a deleted cluster', () => {
     expectContinued(2);
   });
 
+  it('keep their Secret if the Secret of the peers gets another hash seed', async () => {
+    await start();
+    const { data } = world.get(Secret, 'demo-volumes');
+    const other = { [hashSeedEntry]: Buffer.from('ab'.repeat(8)).toString('base64') };
+    world.edit(Secret, 'demo-peers', (one) => ({ ...one, data: { ...one.data, ...other } }));
+    world.restartOperator();
+    await world.settle();
+    expect(world.get(Secret, 'demo-volumes').data).to.deep.equal(data);
+    expect(world.reasonOf('Degraded')).to.equal('SecretLost');
+    const first = { [hashSeedEntry]: data?.[hashSeedEntry] };
+    world.edit(Secret, 'demo-peers', (one) => ({ ...one, data: { ...one.data, ...first } }));
+    world.restartOperator();
+    await world.settle();
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
   it('keep their Secret as long as any claim exists', async () => {
     await start({ nodes: 1, replicationFactor: 1 });
     world.editSpec({ nodes: 3, replicationFactor: 3 });

@@ -4,7 +4,7 @@ import { type OwnerReference, resourceTypes } from '@r-db/kubernetes/resources.t
 import { tryWrite } from '../apply-object.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { isApiError } from '../object-api.ts';
-import { objectNames } from '../object-names.ts';
+import { hashSeedEntry, objectNames } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import type { PeerSecret } from '../specs/peer-secret.ts';
 import { buildVolumeSecret, readVolumeSecret, type StoredCluster } from '../specs/volume-secret.ts';
@@ -31,12 +31,26 @@ export async function describeVolumes(context: Context, { hashSeed }: PeerSecret
       findings.foreign.push(`Secret ${known.metadata.name}`);
       return known;
     }
+    if (before.hashSeed !== hashSeed && before.uid === uid) {
+      // A cluster never changes its seed, and this can be the last copy of the right one.
+      findings.lostSecrets.push(describeOtherSeed(context));
+      return known;
+    }
     if (before.hashSeed !== hashSeed && !ownsAllClaims(context)) return known;
     const current = isDeepStrictEqual(before, stored)
       ? known
       : await tools.api.replace(Secret, { ...known, data: wanted.data ?? {} });
     return await addOwners(context, current, wanted.metadata.ownerReferences ?? []);
   });
+}
+
+function describeOtherSeed({ cluster }: Context): string {
+  const { peerSecret, volumeSecret } = objectNames(cluster.metadata.name);
+  return (
+    `Secret ${peerSecret} has another hash seed than the volumes, so no node can start with them. ` +
+    `Copy its entry ${hashSeedEntry} from Secret ${volumeSecret}, and restart the operator. ` +
+    `If the volumes are new, delete Secret ${volumeSecret} instead`
+  );
 }
 
 /** A claim without a mark can be a restored one, which needs the old seed. */
