@@ -12,7 +12,7 @@ import { ObjectTooLargeError } from './object-api.ts';
 import { labelCluster, ownedLabels } from './object-names.ts';
 import { World } from './testing/world.ts';
 
-const { Node, Pod } = resourceTypes;
+const { Lease, Node, Pod } = resourceTypes;
 
 describe('the caches of the operator', () => {
   for (const resource of [Pod, resourceTypes.ConfigMap, resourceTypes.RDbBackup]) {
@@ -46,6 +46,31 @@ describe('the caches of the operator', () => {
       expect(await view.listOfCluster(resource, key)).to.deep.equal([]);
     });
   }
+
+  it('ignore a huge Lease that a node of another cluster has labelled for this one', async () => {
+    await using world = await World.start();
+    const metadata = { labels: ownedLabels('demo', 'node') };
+    const spec = { padding: 'x'.repeat(limits.cachedObjectBytesMax) };
+    const create = (name: string) =>
+      world.api.objects.create(Lease, 'default', { metadata: { ...metadata, name }, spec });
+    for (const name of ['other-node-0', 'demo-node-1-shard-2']) create(name);
+    const connection = kubeconfigTextConnection(world.api.kubeconfig());
+    using _closing = { [Symbol.dispose]: () => connection.close() };
+    const events = new EventEmitter();
+    await using view = new CachedView({
+      ...{ client: new KubernetesClient({ connection }), namespaces: [] },
+      onChange: () => events.emit('change'),
+      onPod: () => {},
+      onError: (_, error) => events.emit('error', error),
+    });
+    await view.ready();
+    const key = { namespace: 'default', name: 'demo' };
+    expect(await view.listOfCluster(Lease, key)).to.deep.equal([]);
+    create('demo-shard-2');
+    await once(events, 'change');
+    const error = await view.listOfCluster(Lease, key).catch((thrown: unknown) => thrown);
+    expect(error).to.be.instanceOf(ObjectTooLargeError);
+  });
 
   for (const [code, hosts] of [
     [503, 700],

@@ -7,7 +7,7 @@ import { Informer, type InformerEvent } from '@r-db/kubernetes/informer.ts';
 import type { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { KubernetesError } from '@r-db/kubernetes/kubernetes-error.ts';
 import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { labelNames, managedBy } from '@r-db/proto/leases.ts';
+import { labelNames, managedBy, nodeOfLeaseName, shardOfLeaseName } from '@r-db/proto/leases.ts';
 import { canonicalJson, type Json } from './canonical-json.ts';
 import { type Host, isSameHost, parseHost, trimHost } from './hosts.ts';
 import { type KubernetesObject, keyText, type ObjectKey, type Pod } from './kubernetes-objects.ts';
@@ -136,7 +136,9 @@ export class CachedView implements View, AsyncDisposable {
 
   async listOfCluster(resource: Resource, cluster: ObjectKey) {
     const objects = this.#index.get(indexKey(resource, keyText(cluster)))?.values() ?? [];
-    return [...objects].map((object) => requireContent(resource, object));
+    return [...objects]
+      .filter((object) => resource !== resourceTypes.Lease || isLeaseOf(cluster, object))
+      .map((object) => requireContent(resource, object));
   }
 
   /** Empty if the operator may not read Kubernetes nodes. */
@@ -251,6 +253,12 @@ export class CachedView implements View, AsyncDisposable {
       }
     }
   }
+}
+
+/** A node can give its Lease the label of another cluster, but its Role only lets it write its own names. */
+function isLeaseOf({ name }: ObjectKey, { metadata }: KubernetesObject): boolean {
+  const number = nodeOfLeaseName(name, metadata.name) ?? shardOfLeaseName(name, metadata.name);
+  return number !== undefined;
 }
 
 /** If an object seemed missing or empty, the operator would recreate it, or give up its data. */
