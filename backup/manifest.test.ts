@@ -24,6 +24,12 @@ describe('a manifest', () => {
       expect(await readWith(shards), JSON.stringify(shards)).to.match(/its manifest is damaged/);
     }
   });
+
+  it('names no file outside of its folder', async () => {
+    for (const name of ['../other/shard-0', '/etc/passwd', '..', '..\\other', '%2e%2e']) {
+      expect(await readWith([low, { ...high, file: name }])).to.match(/its manifest is damaged/);
+    }
+  });
 });
 
 describe('the newest backup', () => {

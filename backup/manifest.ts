@@ -129,6 +129,8 @@ function hasFileForEachSlot({ shards }: Manifest): boolean {
   let next = 0;
   for (const one of shards) {
     if (typeof one?.file !== 'string' || one.firstSlot !== next) return false;
+    // Anybody who can write to the store could otherwise name a file outside of the backup.
+    if (!/^shard-\d+$/.test(one.file)) return false;
     next = one.lastSlot + 1;
   }
   return next === slotCount;
