@@ -100,10 +100,17 @@ export const moveKey = inSteps(async (call) => {
     if (!isNull(deleted)) return one;
     const undone = await deleteVersion(call, to, copied.target);
     if (isError(undone)) return unfinishedMove(undone);
-    if (isNull(undone)) return bothChanged;
+    if (!isNull(undone)) continue;
+    // A key that expires meanwhile ends in both databases.
+    const isGone = (await isMissing(call, from)) && (await isMissing(call, to));
+    return isGone ? one : bothChanged;
   }
   return alwaysChanged;
 });
+
+async function isMissing(call: StepsCall, place: Place): Promise<boolean> {
+  return zero.equals(await askLeader(call, place, ['EXISTS', place.key]));
+}
 
 /** Most errors promise that nothing was written, but the copy exists. */
 function unfinishedMove(error: Buffer): Buffer {

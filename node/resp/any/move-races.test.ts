@@ -41,6 +41,8 @@ describe('MOVE', () => {
   for (const [lines, reply, lists] of [
     [['RPUSH k s'], ':1', ['', 'x,s', '']],
     [['LPOP k'], ':0', ['', '', '']],
+    // The same happens if the key expires.
+    [['DEL k', 'SELECT 1', 'DEL k'], ':1', ['', '', '']],
     [['MOVE k 1'], ':1', ['', 'x', '']],
     [['MOVE k 2'], ':0', ['', '', 'x']],
     [['SELECT 1', 'RPUSH k t'], ':1', ['', 'x,t', '']],
