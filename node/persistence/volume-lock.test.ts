@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -29,5 +29,13 @@ describe('the lock of a volume', () => {
     const refusal = await lockFolder(folder, 0).catch(String);
     await rm(folder, { recursive: true });
     expect(refusal).to.contain(`${folder}/lock is damaged`);
+  });
+
+  it("names its file if that can't be opened", async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'lock-'));
+    await mkdir(join(folder, 'lock'));
+    const refusal = await lockFolder(folder, 0).catch(String);
+    await rm(folder, { recursive: true });
+    expect(refusal).to.contain(`${folder}/lock can't be locked`);
   });
 });

@@ -26,16 +26,19 @@ export async function lockFolder(folder: string, waitMs: number = limits.lockMs)
 }
 
 function tryToLock(path: string): DatabaseSync | undefined {
-  const database = new DatabaseSync(path, { timeout: 0 });
+  let database: DatabaseSync | undefined;
   try {
+    database = new DatabaseSync(path, { timeout: 0 });
     // Without a journal, the lock needs no space. So a node with a full disk can start.
     database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
     return database;
   } catch (error) {
-    database.close();
-    const { errcode } = error as { errcode?: number };
+    database?.close();
+    const { errcode, message } = error as Error & { errcode?: number };
     if (errcode === sqliteBusy) return undefined;
-    if (errcode !== sqliteNoDatabase) throw error;
+    if (errcode !== sqliteNoDatabase) {
+      throw new VolumeError(`${path} can't be locked: ${message}. Check the disk and this file`);
+    }
     throw new VolumeError(`${path} is damaged. It holds no data: delete it while no node runs`);
   }
 }
