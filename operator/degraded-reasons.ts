@@ -18,7 +18,7 @@ export const degradedReasons = {
   SecretLost: {
     status: true,
     meaning:
-      'The Secret of the cluster is missing or damaged, and only running nodes still have its content.',
+      'The Secret of the cluster is missing or damaged, and only running nodes still have its content. Or it has another hash seed than the volumes.',
     action: 'Follow the message before any node restarts. Without the Secret no node can start.',
   },
   ForeignVolume: {

@@ -57,7 +57,7 @@ export const events = {
   SecretRecreated:
     'The Secret of the cluster was deleted, and the operator has created it again with the same content.',
   SecretLost:
-    'The Secret of the cluster is missing or damaged, and the operator does not know its content.',
+    'The Secret of the cluster is missing or damaged, and the operator does not know its content. Or it has another hash seed than the volumes.',
   SplittingShard: 'A shard splits into two. The message contains the reason and its numbers.',
   AddingNodes: 'The autoscaler adds nodes. The message contains the reason and its numbers.',
   RemovingNodes:

@@ -285,7 +285,8 @@ describe('metrics', () => {
   it('follow the naming rules of Prometheus', () => {
     for (const { name, type } of metricDefinitions) {
       expect(name).to.match(/^rdb_[a-z_]+$/);
-      expect(name.endsWith('_total')).to.equal(type === 'counter');
+      const rule = `${name}: exactly the names of counters end with _total`;
+      expect(name.endsWith('_total'), rule).to.equal(type === 'counter');
     }
     const names = metricDefinitions.map(({ name }) => name);
     expect(new Set(names).size).to.equal(names.length);
