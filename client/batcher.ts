@@ -15,6 +15,8 @@ export interface BatcherOptions {
   readonly channel: NodeChannel;
   /** Returns the sessions for new writes; undefined if the nodes don't remember answers. */
   readonly sessions: () => Sessions | undefined;
+  /** Returns the bytes of keys and values of all operations of the client that have no answer yet. */
+  readonly pendingBytes: () => number;
   /** Called when an attempt fails that is the newest of its job. */
   readonly onFailure: (attempt: Attempt, error: RdbError) => void;
 }
@@ -87,7 +89,8 @@ export class Batcher {
 
   #callBatch(request: BatchRequest, jobs: readonly Job[]): Promise<BatchResponse> {
     const { keyValue } = this.#options.channel;
-    const deadline = Date.now() + Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs()));
+    const bytes = this.#options.pendingBytes();
+    const deadline = Date.now() + Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs(bytes)));
     let hasAnswerBegun = false;
     return new Promise((resolve, reject) => {
       const call = keyValue.batch(request, new Metadata(), { deadline }, (error, response) => {

@@ -118,13 +118,16 @@ export class Job {
     return this.deadlineMs - performance.now();
   }
 
-  /** Time for the current attempt, in milliseconds. */
-  attemptTimeoutMs(): number {
+  /**
+   * Time for the current attempt, in milliseconds. `pendingBytes`: those of all operations of the
+   * client, including this one. They can share one slow link.
+   */
+  attemptTimeoutMs(pendingBytes: number): number {
     if (!this.operation.reads && this.id === undefined) return this.remainingMs();
     // The node works, and each further attempt would transfer the same bytes again.
     if (this.hasSlowAnswer) return this.remainingMs();
     const doubled = attemptMsMin * 2 ** Math.min(this.timeouts, 20);
-    return Math.min(this.remainingMs(), doubled + this.operation.bytes / attemptBytesPerMs);
+    return Math.min(this.remainingMs(), doubled + pendingBytes / attemptBytesPerMs);
   }
 
   succeed(outcome: OutcomeCase): void {

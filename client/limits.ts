@@ -40,7 +40,7 @@ export const operationBytesMax = 256 * MiB;
  * more than its failover.
  */
 export const attemptMsMin = 1_000;
-/** Adds time for long values: bytes that even a slow network transfers in a millisecond. */
+/** Adds time for long or many values: bytes that even a slow network transfers in a millisecond. */
 export const attemptBytesPerMs = 1_000;
 /**
  * The client replaces a topology stream that was silent for this time when an attempt gets no

@@ -18,3 +18,17 @@ describe('an answer that needs more time than two attempts have', function () {
     expect(leader.batches).to.deep.equal([['k'], ['k']]);
   });
 });
+
+describe('writes that share a slow link', function () {
+  this.timeout(20_000);
+
+  it('have time for the bytes of all of them, and are sent once', async () => {
+    await using cluster = await startFakeCluster({ shards: 1, retriesOnce: true });
+    await using client = await connect({ addresses: [cluster.nodes[0]?.address ?? ''] });
+    const leader = cluster.leaderOf('k');
+    leader.transferMs = 1.5 * attemptMsMin;
+    const value = 'v'.repeat(10_000);
+    await Promise.all(Array.from({ length: 500 }, (_, index) => client.set(`k${index}`, value)));
+    expect(leader.batches.flat()).to.have.length(500);
+  });
+});

@@ -339,6 +339,7 @@ export class Router {
     const channel = new NodeChannel(address, this.#access, through);
     const batcher = new Batcher({
       channel,
+      pendingBytes: () => this.#bytes,
       sessions: () => (this.topologyFollower.current?.retriesOnce ? this.#sessions : undefined),
       onFailure: (attempt, error) =>
         this.#onFailure(attempt, this.#explainUnreachableLeader(address, error)),
