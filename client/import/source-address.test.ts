@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { parseSourceAddress } from './source-address.ts';
+import { isSourceAddress, parseSourceAddress } from './source-address.ts';
 
 describe('the address of a source', () => {
   it('has a port, a user and a password, if the URL names them', () => {
@@ -32,6 +32,13 @@ describe('the address of a source', () => {
   it('is undefined if a part of the password would become the host, which errors show', () => {
     for (const login of [':p@ss/w', ':p@ss#w', ':p@ss?w', 'ada:123/w']) {
       expect(parseSourceAddress(`redis://${login}@shop`), login).to.equal(undefined);
+    }
+  });
+
+  it('is no name of a file if a slash is missing, because errors show such names', () => {
+    for (const text of ['redis:/:secret@shop', 'rediss::secret@shop']) {
+      expect(isSourceAddress(text), text).to.equal(true);
+      expect(parseSourceAddress(text), text).to.equal(undefined);
     }
   });
 

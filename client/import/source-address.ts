@@ -5,7 +5,8 @@ import type { RedisAddress } from '../redis/redis-connection.ts';
 
 const portDefault = 6379;
 
-export const isSourceAddress = (text: string): boolean => /^(redis|valkey)s?:\/\//i.test(text);
+/** Also true without the slashes. As the name of a file, a mistyped URL would show its password in errors. */
+export const isSourceAddress = (text: string): boolean => /^(redis|valkey)s?:/i.test(text);
 
 /**
  * Parses `redis://user:password@host:port`; undefined if it has another form. `rediss://` means TLS,
