@@ -7,7 +7,7 @@ import { annotationOf } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import { claimOfNode } from '../specs/volumes.ts';
-import type { SpecChange, World, WorldApi } from '../testing/world.ts';
+import { defaultSpec, type SpecChange, type World, type WorldApi } from '../testing/world.ts';
 import { FaultyOperator, type SimulatedRun, Violation } from './faulty-operator.ts';
 import { simulationLimits } from './simulation-limits.ts';
 
@@ -59,7 +59,8 @@ class VolumeRun {
     const replicationFactor = operator.choose([1, 2, 3]);
     const nodes = replicationFactor + operator.choose([0, 1]);
     const totalLoss = operator.choose(['Hold', 'Reset'] as const);
-    this.#create({ nodes, replicationFactor, totalLoss, persistence });
+    const failover = { ...defaultSpec.failover, totalLoss };
+    this.#create({ nodes, replicationFactor, failover, persistence });
   }
 
   async disturb(): Promise<void> {
@@ -132,7 +133,8 @@ class VolumeRun {
   }
 
   #create(spec: Partial<RDbClusterSpec>): void {
-    const { nodes, replicationFactor, hibernate, totalLoss } = spec;
+    const { nodes, replicationFactor, hibernate } = spec;
+    const totalLoss = spec.failover?.totalLoss;
     const shown = JSON.stringify({ nodes, replicationFactor, hibernate, totalLoss });
     this.#operator.trace.push(`a new cluster: ${shown}`);
     this.#world.create(spec);
