@@ -102,6 +102,35 @@ describe('a transaction with few arguments', () => {
     });
   }
 
+  it('is charged for comparisons of long members', () => {
+    const harness = makeTimed();
+    const prefix = 'a'.repeat(200_000);
+    for (const name of numbers(20)) run(harness, ['GEOADD', '{t}g', '1', '1', prefix + name]);
+    const words = ['GEORADIUS_RO', '{t}g', '1', '1', '1', 'km', 'ASC', 'COUNT', '1'];
+    expect(execute(harness, repeat(10, ...words))).to.match(refused);
+  });
+
+  it('is charged for long keys that SORT looks up', () => {
+    const harness = makeTimed();
+    for (const name of numbers(32)) run(harness, ['SADD', '{t}e', name.padEnd(60_000, 'a')]);
+    const gets = numbers(8).flatMap(() => ['GET', '{t}*']);
+    const words = ['SORT_RO', '{t}e', 'BY', 'nosort', ...gets];
+    expect(execute(harness, repeat(1, ...words))).to.match(/^\*1\r\n\*256\r/);
+    expect(execute(harness, repeat(4, ...words))).to.match(refused);
+  });
+
+  it('is charged for the search of XINFO for the entries of each consumer', () => {
+    const harness = makeTimed();
+    for (const _ of numbers(5000)) run(harness, ['XADD', '{t}x', '*', 'a', 'b']);
+    run(harness, ['XGROUP', 'CREATE', '{t}x', 'g', '0']);
+    const read = (name: string, count: string) =>
+      run(harness, ['XREADGROUP', 'GROUP', 'g', name, 'COUNT', count, 'STREAMS', '{t}x', '>']);
+    read('first', '4000');
+    for (const name of numbers(1000)) read(name, '1');
+    const words = ['XINFO', 'STREAM', '{t}x', 'FULL', 'COUNT', '1'];
+    expect(execute(harness, repeat(2, ...words))).to.match(refused);
+  });
+
   it('does not read a long value that LCS compares with an empty one', () => {
     const harness = makeTimed();
     run(harness, ['SETRANGE', '{t}long', String(8 << 20), 'x']);

@@ -30,6 +30,8 @@ export function compareMembers(thread: Thread, a: usize, b: usize): i32 {
   const scratch = numberScratch(thread);
   const length = textLength(a, scratch);
   const otherLength = textLength(b, scratch + 32);
+  // Long members can have a long common prefix.
+  thread.work += min(length, otherLength) >> 11;
   return compareTexts(textOf(a, scratch), length, textOf(b, scratch + 32), otherLength);
 }
 

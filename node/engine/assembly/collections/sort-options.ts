@@ -9,7 +9,7 @@ import {
   WORD_STORE,
 } from '../generated/constants';
 import { exchangeWindow, header, joinScratch, textScratch, Thread } from '../arena-layout';
-import { lookUp } from '../commands/command-access';
+import { countValueWork, lookUp } from '../commands/command-access';
 import { argumentAt, argumentLength, optionAt } from '../commands/names';
 import { copyBytes } from '../memory/bytes';
 import { hashKey } from '../memory/hash';
@@ -129,6 +129,7 @@ export function findByPattern(thread: Thread, shard: Shard, side: Side, index: u
   const end = field == 0 ? length : field - 2;
   const keyBytes = <u64>bytes + end - 1;
   if (keyBytes > header().keyBytesMax) return false;
+  countValueWork(thread, <u32>keyBytes);
   const key = exchangeWindow(thread);
   copyBytes(key, pattern, star);
   copyBytes(key + star, text, bytes);

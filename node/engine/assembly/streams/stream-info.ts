@@ -349,7 +349,8 @@ function replyWholeConsumer(thread: Thread, group: Group, consumer: Consumer, co
   replyText(thread, MESSAGE_FIELD_PENDING, MESSAGE_FIELD_PENDING_LENGTH);
   let left = <u32>min<u64>(count, most);
   replyArrayHeader(thread, left);
-  for (let index: u32 = 0; left > 0; index++) {
+  let index: u32 = 0;
+  for (; left > 0; index++) {
     const pending = pendingAt(list, index);
     if (pending.consumer != consumer.number) continue;
     left--;
@@ -358,4 +359,6 @@ function replyWholeConsumer(thread: Thread, group: Group, consumer: Consumer, co
     replyInteger(thread, pending.deliveredMs);
     replyInteger(thread, pending.deliveries);
   }
+  // The search for the entries of each consumer passes those of all others.
+  thread.work += index >> 8;
 }

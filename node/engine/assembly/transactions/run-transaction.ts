@@ -62,7 +62,7 @@ import {
   chargeScript,
   chargeWrites,
   hasBudgetLeft,
-  resetBudget,
+  resetBudget, resetDeadline,
 } from './transaction-budget';
 import { isScript, STOP_AFTER_PUBLISHING, STOP_PUBLISH } from './queue-commands';
 import { isUnchanged } from './watch';
@@ -165,6 +165,7 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   thread.transaction = 1;
   transaction.endsAtMicroseconds = 0;
   transaction.scriptsEndAtMicroseconds = 0;
+  resetDeadline(thread);
   let result = runOrUndo(thread, transaction, shard);
   while (result == STOP_OUTPUT_FULL && bytes < TRANSACTION_REPLY_BYTES_MAX) {
     if (buffer != 0) dropBlob(thread, buffer);

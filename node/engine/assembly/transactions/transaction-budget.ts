@@ -42,7 +42,7 @@ class TransactionBudget {
   writtenBytes: u64;
   /** The part of `writtenBytes` that scripts have written. */
   scriptBytes: u64;
-  /** The processor time at which the run ends, whatever work was counted. 0: the clock was not read yet. */
+  /** The processor time at which EXEC ends, whatever work was counted. 0: the clock was not read yet. */
   endsAtMicroseconds: f64;
   /** Commands since the last check of `endsAtMicroseconds`. */
   uncheckedCommands: u32;
@@ -57,6 +57,13 @@ function budgetOf(thread: Thread): TransactionBudget {
   return changetype<TransactionBudget>(transactionBudgetMemory(thread));
 }
 
+/** Begins EXEC. All runs of the queue share this time. */
+export function resetDeadline(thread: Thread): void {
+  const budget = budgetOf(thread);
+  budget.endsAtMicroseconds = 0;
+  budget.uncheckedCommands = 0;
+}
+
 /** Begins a run of the queue. The end of the overtime stays the same. */
 export function resetBudget(thread: Thread): void {
   const budget = budgetOf(thread);
@@ -66,8 +73,6 @@ export function resetBudget(thread: Thread): void {
   budget.checkedWork = thread.work;
   budget.writtenBytes = 0;
   budget.scriptBytes = 0;
-  budget.endsAtMicroseconds = 0;
-  budget.uncheckedCommands = 0;
 }
 
 /** Whether another command can run. `entries` is the number of records that the run has written. */
