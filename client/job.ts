@@ -3,7 +3,7 @@
 import type { WriteId } from '@r-db/proto/write-sessions.ts';
 import { listenForAbort } from './abort-listeners.ts';
 import type { Operation, OutcomeCase } from './client-operations.ts';
-import { attemptBytesPerMs, attemptMsMin } from './limits.ts';
+import { attemptBytesPerMs, attemptMsMin, attemptSharedBytesMax } from './limits.ts';
 import { isOutcomeUnknown, RdbError } from './rdb-error.ts';
 
 export interface JobTime {
@@ -127,7 +127,8 @@ export class Job {
     // The node works, and each further attempt would transfer the same bytes again.
     if (this.hasSlowAnswer) return this.remainingMs();
     const doubled = attemptMsMin * 2 ** Math.min(this.timeouts, 20);
-    return Math.min(this.remainingMs(), doubled + pendingBytes / attemptBytesPerMs);
+    const bytes = Math.max(this.operation.bytes, Math.min(pendingBytes, attemptSharedBytesMax));
+    return Math.min(this.remainingMs(), doubled + bytes / attemptBytesPerMs);
   }
 
   succeed(outcome: OutcomeCase): void {

@@ -42,6 +42,8 @@ export const operationBytesMax = 256 * MiB;
 export const attemptMsMin = 1_000;
 /** Adds time for long or many values: bytes that even a slow network transfers in a millisecond. */
 export const attemptBytesPerMs = 1_000;
+/** Bytes of other operations that add time. With more, a call has no time for a second attempt. */
+export const attemptSharedBytesMax = 10_000_000;
 /**
  * The client replaces a topology stream that was silent for this time when an attempt gets no
  * answer.
