@@ -209,15 +209,30 @@ function planWithVolumes(
 ): RecreatedLease | undefined {
   if (!storesCopies(context)) return inMemory;
   const { isSetKnown, ...stored } = planStoredLease({ answers, lastKnown }, inMemory);
-  if (!isSetKnown && isWaitingForVolumes(context, shard, answers)) return undefined;
+  // The operator can have missed the last change of the Lease. The volumes of the members would show that.
+  const awaited = context.observed.nodes.filter(
+    ({ name }) => !isSetKnown || stored.inSync.some(({ node }) => node === name),
+  );
+  if (isWaitingForVolumes(context, { shard, answers, awaited })) return undefined;
   return stored.inSync.length === 0 ? inMemory : { ...inMemory, ...stored };
 }
 
 /** True if the volume of a node is not read yet, unless a person or `totalLoss` gives it up. */
-function isWaitingForVolumes(context: Context, shard: number, answers: readonly Holder[]): boolean {
-  const { observed, cluster, tools, nowMs, acceptance, resolved, findings } = context;
+function isWaitingForVolumes(
+  context: Context,
+  {
+    shard,
+    answers,
+    awaited,
+  }: {
+    readonly shard: number;
+    readonly answers: readonly Holder[];
+    readonly awaited: readonly ObservedNode[];
+  },
+): boolean {
+  const { cluster, tools, nowMs, acceptance, resolved, findings } = context;
   if (acceptance.shards.has(shard)) return false;
-  const unread = observed.nodes.filter(
+  const unread = awaited.filter(
     ({ name, pod }) =>
       (pod === undefined || usesVolume(pod.spec)) &&
       !answers.some(({ member, replica }) => member.node === name && replica.storedCopy),

@@ -24,6 +24,12 @@ describe('the simulated operator', () => {
     }).timeout(120_000);
   }
 
+  for (const seed of [457, 535]) {
+    it(`recreates no Lease from outdated memory before volumes are read (seed ${seed})`, async () => {
+      expect((await simulateVolumes(seed)).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
   it('removes no pod that its old caches do not know', async () => {
     expect((await simulateOperator(5_197)).violation).to.equal(undefined);
   }).timeout(120_000);
