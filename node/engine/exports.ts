@@ -201,6 +201,8 @@ export interface EngineImports {
    * a `ScriptResult`.
    */
   runScript(thread: number, command: number, protocol: number): number;
+  /** `Engine.readMonotonicMs`. Must not throw. */
+  readMonotonicMs(): number;
   /** The clock of the `ScriptHost`. Must not throw. */
   readCpuMicroseconds(): number;
   /** Keeps the message of the current command (kept-messages.ts). Must not throw. */
@@ -256,6 +258,7 @@ const runNothing = (): never => {
 };
 const noImports: EngineImports = {
   runScript: runNothing,
+  readMonotonicMs: runNothing,
   readCpuMicroseconds: runNothing,
   keepMessage: runNothing,
   keepEvent: runNothing,

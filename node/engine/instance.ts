@@ -58,6 +58,7 @@ export class WasmEngine implements Engine {
   readonly keptEvents: KeptEvents;
   readonly waitingWork: WaitingWork;
   scriptHost: ScriptHost | undefined;
+  readMonotonicMs = (): number => 0;
   #spareBytes = 0;
 
   constructor(arena: Arena, thread: number) {
@@ -69,6 +70,7 @@ export class WasmEngine implements Engine {
         if (this.scriptHost === undefined) return this.#refuseScript();
         return this.scriptHost.runScript(command, protocol === 3 ? 3 : 2);
       },
+      readMonotonicMs: () => this.readMonotonicMs(),
       readCpuMicroseconds: () => this.scriptHost?.readCpuMicroseconds() ?? 0,
       keepMessage: (_thread, index, isSharded) =>
         this.keptMessages.keepMessage(index, isSharded !== 0),

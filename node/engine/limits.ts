@@ -76,10 +76,10 @@ export const engineLimits = {
    */
   transactionArgumentsMax: 65_536,
   /**
-   * Processor time of a transaction after it has done the work of the longest command. Then it has had about as much as a
-   * script. More: heartbeats are late.
+   * Processor time of a transaction after it has done the work of the longest command. More: heartbeats are late.
+   * Less: RQ's transaction for 1,000 due jobs fails on slow machines, because it usually takes 20 to 30 ms.
    */
-  overtimeMicrosecondsMax: 40_000,
+  overtimeMicrosecondsMax: 100_000,
   /** Work of each command in this overtime, in addition to its arguments. It is enough to change a value of some KiB. */
   overtimeCommandWorkMax: 32,
   /** The same for a script, with its arguments. BullMQ adds each job of a flow with about 150. */
@@ -91,8 +91,8 @@ export const engineLimits = {
    * underestimated. More: the leader loses its shards. Less: transactions with long values fail on slow machines.
    */
   transactionMicrosecondsMax: 400_000,
-  /** Commands between two readings of the clock for that limit. Short ones, such as GET, don't count. */
-  transactionCheckCommands: 16,
+  /** Time between two readings of the processor time for that limit. Shorter transactions need none. */
+  transactionCheckMs: 5,
   /**
    * Processor time after the first script of a transaction, however little work was counted. Less: ordinary
    * transactions fail on slow machines, or before the scripts are optimized.
@@ -115,6 +115,11 @@ export const engineLimits = {
    * JavaScript checks the clock.
    */
   callWorkMax: 2048,
+  /**
+   * A call begins no further command after this time, however little work was counted. Smaller: each interruption of the
+   * thread divides a batch.
+   */
+  callMsMax: 10,
   /**
    * The sources of BITOP have at most this many times the length of the longest value, because a
    * command can't be interrupted.

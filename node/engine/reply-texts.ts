@@ -112,7 +112,7 @@ export const messages = {
   EXEC_ABORT: '-EXECABORT Transaction discarded because of previous errors.\r\n',
   EXEC_BECAUSE: '-EXECABORT Transaction discarded because of: ',
   EXEC_ARGUMENTS: "wrong number of arguments for 'exec' command\r\n",
-  LONG_TRANSACTION: `-ERR a transaction may have at most ${engineLimits.transactionArgumentsMax} arguments and about the time of a script, and fewer with long values, large collections or scripts: send several, or a pipeline without MULTI\r\n`,
+  LONG_TRANSACTION: `-ERR a transaction may have at most ${engineLimits.transactionArgumentsMax} arguments and about ${engineLimits.overtimeMicrosecondsMax / 1000} ms, and fewer with long values, large collections or scripts: send several, or a pipeline without MULTI\r\n`,
   LONG_REPLY: `-ERR the replies of a transaction may have at most ${engineLimits.transactionReplyBytesMax} bytes: send several\r\n`,
   TOO_MANY_WATCHED: '-ERR too many watched keys\r\n',
   INVALID_BULK: '-ERR Protocol error: invalid bulk length\r\n',

@@ -44,7 +44,7 @@ describe('the factor of the limits of scripts', () => {
 
   it('multiplies the time of a transaction', () => {
     const execute = (factor: number): string => {
-      const { harness } = makeScripted(factor, 500);
+      const { harness } = makeScripted(factor, 5000);
       run(harness, ['MULTI']);
       for (let key = 0; key < 4096; key++) run(harness, ['HSET', `{t}${key}`, 'a', 'b']);
       return run(harness, ['EXEC']);

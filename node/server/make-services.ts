@@ -34,6 +34,7 @@ export function makeServices(
   const statistics = new ProcessStatistics(start.statistics, threads);
   const row = statistics.rows[thread];
   const time = new ClientTime({ clock, turn });
+  engine.readMonotonicMs = clock.monotonicMs;
   const { publicationBytes, subscriptionBytes } = start.memoryBounds.serving;
   const pubsub = new PubSub({
     ...{ engine, batches, time, statistics, thread, ports: start.mesh },

@@ -4,6 +4,7 @@ import { ClusterClient, ClusterService } from '@r-db/proto/generated/rdb/v1/clus
 import { KeyValueClient, KeyValueService } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import { engineLimits } from '../engine/limits.ts';
 import { commands } from '../engine/redis-commands.ts';
 import { scriptLimits } from '../scripts/limits.ts';
 import { readReply, runCommand } from './testing/expect-replies.ts';
@@ -13,6 +14,7 @@ import {
   expensiveCommands,
   finalCommands,
   longScripts,
+  longTransactions,
   refusedExamples,
 } from './testing/expensive-commands.ts';
 import {
@@ -30,9 +32,11 @@ import { encode, RawClient } from './testing/raw-client.ts';
  * work takes longer while other programs use the processor caches. Slower machines have more time.
  */
 const turnMsMax = 15;
-/** Only scripts can take longer. Then their writes are undone or committed. */
+/** Only scripts and transactions can take longer. Then their writes are undone or committed. */
 const scriptTurnMsMax = scriptLimits.cpuMicrosecondsMax / 1000 + turnMsMax;
 const writingScriptTurnMsMax = scriptLimits.writingMicrosecondsMax / 1000 + turnMsMax;
+/** Overtime begins after the work of one long command. */
+const transactionTurnMsMax = engineLimits.overtimeMicrosecondsMax / 1000 + 2 * turnMsMax;
 /**
  * Commands that return a result for each of thousands of members don't run in slices, and each member can be in another part of the
  * memory. DUMP and RESTORE copy the longest value and calculate its checksum, which takes about 15 ms. Heartbeats have much more
@@ -224,6 +228,14 @@ describe('a node with a million keys', function () {
       const msMax = isEndlessWriter ? writingScriptTurnMsMax : scriptTurnMsMax;
       const stallMs = await shortestStallMs(() => exchange(bytes), msMax);
       expect(stallMs, script).to.be.at.most(msMax);
+    }
+  });
+
+  it('is held up by long transactions for a limited time', async () => {
+    for (const [name, make] of Object.entries(longTransactions)) {
+      const bytes = make();
+      const stallMs = await shortestStallMs(() => exchange(bytes), transactionTurnMsMax);
+      expect(stallMs, name).to.be.at.most(transactionTurnMsMax);
     }
   });
 

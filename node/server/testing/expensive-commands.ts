@@ -19,7 +19,7 @@ import { expensivePubsub } from './expensive-pubsub-commands.ts';
 import { encode } from './raw-client.ts';
 
 const { transactionArgumentsMax } = engineLimits;
-/** `cache.set_many` of Django with as many keys as MSET. Longer transactions have the time of a script. */
+/** `cache.set_many` of Django with as many keys as MSET. Longer transactions have more time. */
 const shortTransactionArguments = 20_481;
 const longKey = `{t}${'a'.repeat(60_000)}`;
 
@@ -83,23 +83,17 @@ export const longScripts = new Map([
     return [script, script.includes('longest') ? all(longest, calls) : calls] as const;
   }),
   ...Object.entries({
-    'a transaction with thousands of short scripts': longestTransaction((key) => [
-      'EVAL',
-      'redis.call("set", KEYS[1], 1)',
-      '1',
-      key,
-    ]),
     'the longest transaction of GET': longestTransaction((key) => ['GET', key]),
     'the longest transaction of SET': longestTransaction((key) => ['SET', key, 'value']),
-    'the longest transaction of HSET': longestTransaction((key) => ['HSET', `${key}:h`, 'f', 'v']),
-    'the longest transaction of ZINCRBY': longestTransaction((key) => [
-      'ZINCRBY',
-      '{t}ranks',
-      '1',
-      key,
-    ]),
   }),
 ]);
+
+/** Transactions that continue in overtime, by their command. */
+export const longTransactions = {
+  EVAL: longestTransaction((key) => ['EVAL', 'redis.call("set", KEYS[1], 1)', '1', key]),
+  HSET: longestTransaction((key) => ['HSET', `${key}:h`, 'f', 'v']),
+  ZINCRBY: longestTransaction((key) => ['ZINCRBY', '{t}ranks', '1', key]),
+};
 
 /** All have other lengths, and none begins with another one. */
 const prefixes = Array.from({ length: 250 }, (_, index) => [

@@ -106,6 +106,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
   const all = engines.map((own, thread): Services => {
     const batches = new Batches({ engine: own, onGathered: () => undefined });
     const { turn, time } = turnOf(clock);
+    own.readMonotonicMs = clock.monotonicMs;
     const pubsub = new PubSub({
       ...{ engine: own, batches, time, statistics, thread, ports: mesh[thread] as MeshPorts },
       ...(options.pubsubBounds ?? { queuedBytesMax: 2 ** 24, subscriptionBytesMax: 2 ** 24 }),

@@ -9,6 +9,7 @@
  * new state.
  */
 import {
+  CALL_MS_MAX,
   CALL_WORK_MAX,
   CMD_DBSIZE,
   CMD_EXEC,
@@ -58,6 +59,7 @@ import { runCommand } from '../commands/run-command';
 import { setPlain } from '../commands/set';
 import { get } from '../commands/strings';
 import { awaitShard } from '../control';
+import { readMonotonicMs } from '../env';
 import { setAccessClock } from '../eviction/access-bits';
 import { requestRoomForUndone } from '../eviction/memory-need';
 import { MAY_RUN, parkReasonOf, waitForWriter } from '../gate';
@@ -232,6 +234,8 @@ function executeCommands(thread: Thread): i32 {
     forgetRefusals(thread);
     const stop = thread.argc > COMMAND_ARGUMENTS_MAX ? dispatchManyArguments(thread) : dispatchCommand(thread);
     resumeTime(thread);
+    // A command that waits needs its second try in the same call (`waitForShard`).
+    if (stop != STOP_PARK) chargeSlowCall(thread);
     if (stop != PROCEED && stop != REPLIED) {
       if (stop == STOP_PARK && thread.reason == PARK_MEMORY) {
         thread.parkedUnits = undoneUnits(thread);
@@ -255,6 +259,14 @@ function executeCommands(thread: Thread): i32 {
     thread.work += thread.argc;
   }
   return STOP_DONE;
+}
+
+/**
+ * Work is only an estimate, and a mistake in that of one command must not let clients block the thread. So a slow call
+ * counts as a full one: it ends, and JavaScript checks its own clock before it serves any connection.
+ */
+function chargeSlowCall(thread: Thread): void {
+  if (readMonotonicMs() - thread.monotonicMs > <f64>CALL_MS_MAX) thread.work = max(thread.work, CALL_WORK_MAX);
 }
 
 function changesSubscriptions(command: i32): bool {

@@ -62,7 +62,8 @@ import {
   chargeScript,
   chargeWrites,
   hasBudgetLeft,
-  resetBudget, resetDeadline,
+  resetBudget,
+  resetDeadlines,
 } from './transaction-budget';
 import { isScript, STOP_AFTER_PUBLISHING, STOP_PUBLISH } from './queue-commands';
 import { isUnchanged } from './watch';
@@ -163,9 +164,7 @@ function runQueue(thread: Thread, transaction: Transaction, shard: Shard): i32 {
   let bytes: u32 = 0;
   let buffer: usize = 0;
   thread.transaction = 1;
-  transaction.endsAtMicroseconds = 0;
-  transaction.scriptsEndAtMicroseconds = 0;
-  resetDeadline(thread);
+  resetDeadlines(thread);
   let result = runOrUndo(thread, transaction, shard);
   while (result == STOP_OUTPUT_FULL && bytes < TRANSACTION_REPLY_BYTES_MAX) {
     if (buffer != 0) dropBlob(thread, buffer);

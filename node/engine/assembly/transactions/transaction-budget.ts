@@ -18,17 +18,16 @@ import {
   OVERTIME_MICROSECONDS_MAX,
   OVERTIME_SCRIPT_WORK_MAX,
   SCRIPT_ENTRIES_MAX,
-  TRANSACTION_CHECK_COMMANDS,
+  TRANSACTION_CHECK_MS,
   TRANSACTION_MICROSECONDS_MAX,
   TRANSACTION_SCRIPT_MICROSECONDS_MAX,
   TRANSACTION_SCRIPT_WORK_MAX,
   TRANSACTION_WRITTEN_BYTES_MAX,
 } from '../generated/constants';
 import { header, Thread, TRANSACTION_BUDGET_BYTES, transactionBudgetMemory } from '../arena-layout';
-import { readCpuMicroseconds } from '../env';
-import { Transaction, transactionOf } from './transaction';
+import { readCpuMicroseconds, readMonotonicMs } from '../env';
 
-/** The counters of one run of the queue. A thread runs only one queue at a time. */
+/** The counters of one run of the queue, and the deadlines of all runs. A thread runs only one queue at a time. */
 @unmanaged
 class TransactionBudget {
   /** Overtime begins when `thread.work` exceeds this value. Short work raises it. */
@@ -42,10 +41,14 @@ class TransactionBudget {
   writtenBytes: u64;
   /** The part of `writtenBytes` that scripts have written. */
   scriptBytes: u64;
-  /** The processor time at which EXEC ends, whatever work was counted. 0: the clock was not read yet. */
+  /** The processor time at which overtime ends. 0: it has not begun. */
+  overtimeEndsAtMicroseconds: f64;
+  /** The same for scripts that are slower than their counted work. 0: no script has run. */
+  scriptsEndAtMicroseconds: f64;
+  /** The processor time at which EXEC ends, whatever work was counted. 0: that clock was not read yet. */
   endsAtMicroseconds: f64;
-  /** Commands since the last check of `endsAtMicroseconds`. */
-  uncheckedCommands: u32;
+  /** The monotonic time of the last check of `endsAtMicroseconds`. */
+  checkedMs: f64;
 }
 
 // @ts-ignore: decorator
@@ -57,14 +60,16 @@ function budgetOf(thread: Thread): TransactionBudget {
   return changetype<TransactionBudget>(transactionBudgetMemory(thread));
 }
 
-/** Begins EXEC. All runs of the queue share this time. */
-export function resetDeadline(thread: Thread): void {
+/** Begins EXEC. All runs of the queue share these times. */
+export function resetDeadlines(thread: Thread): void {
   const budget = budgetOf(thread);
+  budget.overtimeEndsAtMicroseconds = 0;
+  budget.scriptsEndAtMicroseconds = 0;
   budget.endsAtMicroseconds = 0;
-  budget.uncheckedCommands = 0;
+  budget.checkedMs = thread.monotonicMs;
 }
 
-/** Begins a run of the queue. The end of the overtime stays the same. */
+/** Begins a run of the queue. */
 export function resetBudget(thread: Thread): void {
   const budget = budgetOf(thread);
   budget.workLimit = thread.work + COMMAND_ARGUMENTS_MAX;
@@ -78,22 +83,27 @@ export function resetBudget(thread: Thread): void {
 /** Whether another command can run. `entries` is the number of records that the run has written. */
 export function hasBudgetLeft(thread: Thread, entries: u32): bool {
   const budget = budgetOf(thread);
-  if (budget.uncheckedCommands >= TRANSACTION_CHECK_COMMANDS && !hasTimeLeft(budget)) return false;
+  if (!hasTimeLeft(budget)) return false;
   if (thread.work <= budget.workLimit) return true;
   if (thread.work > budget.workLimit + budget.overtimeWork) return false;
   if (entries > SCRIPT_ENTRIES_MAX) return false;
   if (thread.work - budget.checkedWork < OVERTIME_CHECK_WORK) return true;
   budget.checkedWork = thread.work;
-  const transaction = transactionOf(thread);
-  beginOvertime(transaction);
-  return readCpuMicroseconds() <= transaction.endsAtMicroseconds;
+  beginOvertime(budget);
+  return readCpuMicroseconds() <= budget.overtimeEndsAtMicroseconds;
 }
 
 /** Work is only an estimate. A mistake in that of one command must not let a client block the thread. */
 function hasTimeLeft(budget: TransactionBudget): bool {
-  budget.uncheckedCommands = 0;
+  const passedMs = readMonotonicMs() - budget.checkedMs;
+  if (passedMs < <f64>TRANSACTION_CHECK_MS) return true;
+  budget.checkedMs += passedMs;
   const now = readCpuMicroseconds();
-  if (budget.endsAtMicroseconds == 0) budget.endsAtMicroseconds = now + <f64>TRANSACTION_MICROSECONDS_MAX;
+  if (budget.endsAtMicroseconds == 0) {
+    // Other threads can have used the time before the first reading, so it takes at most half of the limit.
+    const limit = <f64>TRANSACTION_MICROSECONDS_MAX;
+    budget.endsAtMicroseconds = now + limit - min(passedMs * 1000, limit / 2);
+  }
   return now <= budget.endsAtMicroseconds;
 }
 
@@ -108,7 +118,6 @@ export function chargeWrites(thread: Thread, bytes: u64): bool {
 export function chargeCommand(thread: Thread, workBefore: u32): void {
   const budget = budgetOf(thread);
   if (isShort(thread.command)) budget.workLimit += thread.argc;
-  else budget.uncheckedCommands++;
   budget.overtimeWork += overtimeWorkOf(thread, thread.work - workBefore);
 }
 
@@ -124,20 +133,18 @@ export function chargeScript(thread: Thread, workBefore: u32): bool {
   budget.workLimit += shortWork;
   budget.overtimeWork += min(scriptWork - shortWork, OVERTIME_SCRIPT_WORK_MAX);
   // The additional work of scripts is always allowed, but it uses a part of the overtime.
-  if (budget.scriptWorkLeft < TRANSACTION_SCRIPT_WORK_MAX - COMMAND_ARGUMENTS_MAX) {
-    beginOvertime(transactionOf(thread));
-  }
+  if (budget.scriptWorkLeft < TRANSACTION_SCRIPT_WORK_MAX - COMMAND_ARGUMENTS_MAX) beginOvertime(budget);
   // In overtime, `hasBudgetLeft` reads the clock. After the last command, a rollback would save no time.
-  return thread.work > budget.workLimit || thread.position == thread.end || haveScriptsTimeLeft(transactionOf(thread));
+  return thread.work > budget.workLimit || thread.position == thread.end || haveScriptsTimeLeft(budget);
 }
 
 /** The work of a script is only an estimate, and a transaction can repeat a slow one thousands of times. */
-function haveScriptsTimeLeft(transaction: Transaction): bool {
+function haveScriptsTimeLeft(budget: TransactionBudget): bool {
   const now = readCpuMicroseconds();
-  if (transaction.scriptsEndAtMicroseconds == 0) {
-    transaction.scriptsEndAtMicroseconds = now + <f64>TRANSACTION_SCRIPT_MICROSECONDS_MAX;
+  if (budget.scriptsEndAtMicroseconds == 0) {
+    budget.scriptsEndAtMicroseconds = now + <f64>TRANSACTION_SCRIPT_MICROSECONDS_MAX;
   }
-  return now <= transaction.scriptsEndAtMicroseconds;
+  return now <= budget.scriptsEndAtMicroseconds;
 }
 
 /** Whether a command takes so little time for each argument that only the length of the queue limits it. */
@@ -155,7 +162,7 @@ function overtimeWorkOf(thread: Thread, work: u32): u32 {
 }
 
 /** Only the first call counts, so all runs of the queue share the overtime. */
-function beginOvertime(transaction: Transaction): void {
-  if (transaction.endsAtMicroseconds != 0) return;
-  transaction.endsAtMicroseconds = readCpuMicroseconds() + <f64>OVERTIME_MICROSECONDS_MAX;
+function beginOvertime(budget: TransactionBudget): void {
+  if (budget.overtimeEndsAtMicroseconds != 0) return;
+  budget.overtimeEndsAtMicroseconds = readCpuMicroseconds() + <f64>OVERTIME_MICROSECONDS_MAX;
 }

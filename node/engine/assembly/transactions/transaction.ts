@@ -31,10 +31,6 @@ export class Transaction {
   queue: usize;
   queueCapacity: u32;
   queueBytes: u32;
-  /** The processor time at which EXEC must end. 0: it isn't in overtime. */
-  endsAtMicroseconds: f64;
-  /** The same if its scripts are slower than their counted work. 0: no script has run. */
-  scriptsEndAtMicroseconds: f64;
 
   /** Watched keys: u64 version, u32 length of the key, key. */
   watched: usize;
