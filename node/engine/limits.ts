@@ -132,6 +132,13 @@ export const engineLimits = {
    * don't fit into batches, snapshots and backups. Smaller: hashes with many long values reach it by chance.
    */
   pageBytesMax: 16_777_216,
+  /** A longer page can have so many elements that searches in it count as work (collections/crowded-pages.ts). */
+  crowdedPageBytes: 4096,
+  /**
+   * Elements of such pages that the searches of one command pass, in up to 100 ms. Smaller: HTTL with 500 fields
+   * fails while a client copies a hash with a million fields.
+   */
+  passedElementsMax: 4_194_304,
   /**
    * Pages that one command writes, in addition to the longest value. A short command can change many long pages, and
    * they are in one batch. It must exceed `balancedBytesMax` by a page.

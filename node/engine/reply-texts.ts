@@ -27,6 +27,8 @@ export const limitErrors = {
   LCS_RANGES: '-ERR the reply has too many ranges: use MINMATCHLEN\r\n',
   LONG_READ: `-ERR the elements have more than ${Math.floor((engineLimits.readPagesMax * engineLimits.collectionPageBytes) / 1_000_000)} MB together, which is too long for one reply: use HSCAN or SSCAN\r\n`,
   LONG_PAGE: `-ERR elements with similar hashes may have at most ${engineLimits.pageBytesMax} bytes together: use strings for long values\r\n`,
+  LONG_SEARCHES:
+    '-ERR thousands of elements of the key have similar hashes, so each search is slow: name fewer elements at once\r\n',
   MANY_PAGES:
     '-ERR the command would rewrite too many long elements, and was undone: name fewer of them at once\r\n',
   LONG_ELEMENT: `-ERR an element, or a field with its value, may have at most ${engineLimits.collectionBytesMax} bytes: use a string for a longer value\r\n`,

@@ -110,6 +110,8 @@ export const REFUSED_FORMAT: u32 = 1;
 export const REFUSED_PAGE: u32 = 2;
 /** The pages of one command would be too long together. */
 export const REFUSED_PAGES: u32 = 3;
+/** The searches of one command would take too long (collections/crowded-pages.ts). */
+export const REFUSED_SEARCHES: u32 = 4;
 
 /** The structure `Thread` ends before this address. */
 const THREAD_END: usize = 640;

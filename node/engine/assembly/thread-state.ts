@@ -191,4 +191,6 @@ export class Thread {
   takenAtRefusal: i64;
   /** The `undoneUnits` of the last command that parked for memory. */
   parkedUnits: u32;
+  /** Elements of crowded pages that the searches of the current command have passed (collections/crowded-pages.ts). */
+  passedElements: u32;
 }

@@ -1,14 +1,17 @@
 /** Changes of the member pages of a large sorted set. Each page changes only once, however many of its members are concerned. */
+import { CROWDED_PAGE_BYTES } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { dropBlob, makeBuffer } from '../twin/record';
 import { Target } from './collection-access';
+import { WALK_SEARCHES } from './crowded-pages';
 import { pageOfItem, selectPage } from './hash-pages';
+import { addEntry, entryAt, findEntry, freeTable, makeTable } from './item-table';
 import { freeLeafBuffer, leafBuffer, OrderTree } from './order-tree';
 import { elementEnd, findElement, itemEnd, scoreItemBytes, writeScoreItem } from './page';
 import { clearPage, collectionAt, putPage } from './page-records';
 import { Scored, scoredAt, writeScored } from './scored-elements';
-import { orderWords, pageInList, touchPages } from './touch-pages';
+import { endOfPageInList, orderWords, pageInList, touchPages } from './touch-pages';
 
 const WIDTH: u32 = 2;
 
@@ -38,8 +41,7 @@ export function changeMembers(
   for (let first: u32 = 0; first < count && isStored; ) {
     if (first >= touched) touched = touchPages(thread, members.collection, ordered, first, count);
     const page = pageInList(ordered, first);
-    let last = first + 1;
-    while (last < count && pageInList(ordered, last) == page) last++;
+    const last = endOfPageInList(ordered, first, count);
     const from = ordered + (<usize>first << 3);
     isStored = changePage(thread, tree, members, page, list, from, ordered + (<usize>last << 3), removes);
     first = last;
@@ -68,32 +70,85 @@ function changePage(
   }
   const buffer = leafBuffer(thread, tree, room);
   if (buffer == 0) return false;
+  const own = collectionAt(members.collection);
+  const walks = room > CROWDED_PAGE_BYTES && end - from > <usize>WALK_SEARCHES << 3;
+  const last = walks
+    ? changeInOneWalk(thread, members, buffer, list, from, end, removes)
+    : changeEach(members, buffer, list, from, end, removes);
+  let isStored: bool = last != 0;
+  if (isStored) {
+    const bytes = <u32>(last - buffer);
+    own.isShrinking = bytes <= before ? 1 : 0;
+    own.bytes += bytes - before;
+    if (bytes == 0) clearPage(members.collection, page);
+    else isStored = putPage(members.collection, page, buffer, bytes);
+  }
+  freeLeafBuffer(thread, tree, buffer);
+  return isStored;
+}
+
+/** Writes the new version of the selected page to `buffer`, and counts its members. Returns its end. */
+function changeEach(members: Target, buffer: usize, list: usize, from: usize, end: usize, removes: bool): usize {
+  const own = collectionAt(members.collection);
+  const before = <u32>(members.end - members.page);
   copyBytes(buffer, members.page, before);
   let last = buffer + before;
-  let more: i32 = 0;
   for (let word = from; word < end; word += 8) {
     const next = scoredAt(list, load<u32>(word));
     const found = findElement(buffer, last, WIDTH, next.item, next.bytes);
     if (removes) {
       last = replacePart(found, elementEnd(found, WIDTH), last, 0);
-      more--;
+      own.elements--;
     } else if (found != 0) {
       last = replaceScore(itemEnd(found), last, next);
     } else {
       last = writeScored(last, next);
-      more++;
+      own.elements++;
     }
   }
-  const bytes = <u32>(last - buffer);
+  return last;
+}
+
+/** Does the same for many members of a crowded page. Returns 0 if there is no memory. */
+function changeInOneWalk(
+  thread: Thread,
+  members: Target,
+  buffer: usize,
+  list: usize,
+  from: usize,
+  end: usize,
+  removes: bool,
+): usize {
+  const table = makeTable(thread, <u32>((end - from) >> 3), false);
+  if (changetype<usize>(table) == 0) return 0;
+  for (let word = from; word < end; word += 8) {
+    const next = scoredAt(list, load<u32>(word));
+    addEntry(table, next.item, next.bytes).argument = load<u32>(word);
+  }
   const own = collectionAt(members.collection);
-  own.isShrinking = bytes <= before ? 1 : 0;
-  own.elements += more;
-  own.bytes += bytes - before;
-  let isStored: bool = true;
-  if (bytes == 0) clearPage(members.collection, page);
-  else isStored = putPage(members.collection, page, buffer, bytes);
-  freeLeafBuffer(thread, tree, buffer);
-  return isStored;
+  let to = buffer;
+  for (let at = members.page; at < members.end; ) {
+    const next = elementEnd(at, WIDTH);
+    const entry = findEntry(table, at, <u32>(itemEnd(at) - at));
+    if (changetype<usize>(entry) == 0) {
+      copyBytes(to, at, <u32>(next - at));
+      to += next - at;
+    } else if (removes) {
+      own.elements--;
+    } else {
+      entry.found = at;
+      to = writeScored(to, scoredAt(list, entry.argument));
+    }
+    at = next;
+  }
+  for (let number: u32 = 1; !removes && number <= table.count; number++) {
+    const entry = entryAt(table, number);
+    if (entry.found != 0) continue;
+    to = writeScored(to, scoredAt(list, entry.argument));
+    own.elements++;
+  }
+  freeTable(thread, table);
+  return to;
 }
 
 /** Replaces a part of a page by a gap of `bytes` bytes. Returns the new end of the page. */

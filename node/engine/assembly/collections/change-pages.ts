@@ -12,12 +12,13 @@ import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { findElements } from './change-elements';
 import { buildPage, failLongCollection, storePage, Target } from './collection-access';
+import { WALK_SEARCHES } from './crowded-pages';
 import { hasGone, plainValue, removeGone, storeChangedHead, writeFieldExpiry } from './field-expiry';
 import { fieldOptionsOf, keepsExpiry } from './field-options';
 import { selectPage, storeGained } from './hash-pages';
-import { appendToList, entryAt, ItemEntry, ItemTable } from './item-table';
+import { appendToList, entryAt, findEntry, ItemEntry, ItemTable } from './item-table';
 import { elementEnd, FIELD_EXPIRY_BYTES, findElement, itemBytes, itemEnd, widthOf, writeItem } from './page';
-import { listPages, pageInList, touchPages } from './touch-pages';
+import { endOfPageInList, listPages, pageInList, touchPages } from './touch-pages';
 import { toAddress } from '../memory/references';
 
 /** Sets `found` of all entries whose elements the collection contains. Returns false if there is no memory. */
@@ -30,15 +31,28 @@ export function findEntries(thread: Thread, table: ItemTable, target: Target, wi
   if (list == 0) return false;
   const ordered = toAddress(load<u32>(list));
   let touched: u32 = 0;
-  for (let index: u32 = 0; index < table.count; index++) {
-    if (index == touched) touched = touchPages(thread, target.collection, ordered, index, table.count);
-    const page = pageInList(ordered, index);
-    if (index == 0 || page != target.number) selectPage(target, page);
-    const entry = entryIn(table, ordered, index);
-    entry.found = findElement(target.page, target.end, width, entry.item, entry.bytes);
+  for (let first: u32 = 0; first < table.count; ) {
+    if (first >= touched) touched = touchPages(thread, target.collection, ordered, first, table.count);
+    const end = endOfPageInList(ordered, first, table.count);
+    selectPage(target, pageInList(ordered, first));
+    findGroup(target, table, ordered + (<usize>first << 3), end - first, width);
+    first = end;
   }
   dropBlob(thread, list);
   return true;
+}
+
+/** Sets `found` of the entries of a group, which all belong to the selected page. */
+function findGroup(target: Target, table: ItemTable, group: usize, count: u32, width: u32): void {
+  const walks = count > WALK_SEARCHES;
+  for (let index: u32 = 0; index < count; index++) {
+    const entry = entryIn(table, group, index);
+    entry.found = walks ? 0 : findElement(target.page, target.end, width, entry.item, entry.bytes);
+  }
+  for (let at = target.page; walks && at < target.end; at = elementEnd(at, width)) {
+    const entry = findEntry(table, at, <u32>(itemEnd(at) - at));
+    if (changetype<usize>(entry) != 0) entry.found = at;
+  }
 }
 
 /**
@@ -73,10 +87,8 @@ function changeEntries(thread: Thread, target: Target, table: ItemTable, removes
   let touched: u32 = 0;
   for (let first: u32 = 0; first < count && done; ) {
     if (first >= touched) touched = touchPages(thread, target.collection, ordered, first, count);
-    const page = pageInList(ordered, first);
-    let end = first + 1;
-    while (end < count && pageInList(ordered, end) == page) end++;
-    selectPage(target, page);
+    const end = endOfPageInList(ordered, first, count);
+    selectPage(target, pageInList(ordered, first));
     if (hasGone(thread, target) && !removeGone(thread, target)) done = false;
     else done = changePage(thread, target, table, ordered + (<usize>first << 3), end - first, removes);
     first = end;

@@ -9,6 +9,7 @@ import { Thread } from '../arena-layout';
 import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { reopenTarget, replaceRange, storePage, Target } from './collection-access';
+import { refusesSearches, searchPage } from './crowded-pages';
 import { expiryOfValue, hasGone, isGone, plainValue, removeGone, storeChangedHead, writeFieldExpiry } from './field-expiry';
 import {
   FieldOptions,
@@ -20,7 +21,7 @@ import {
 } from './field-options';
 import { selectPageOf, storeGained } from './hash-pages';
 import { encodeArgument, freeItems } from './item-table';
-import { FIELD_EXPIRY_BYTES, findElement, itemEnd } from './page';
+import { FIELD_EXPIRY_BYTES, itemEnd } from './page';
 import { collectionAt, storedPageExpiry } from './page-records';
 
 /** What happened to a field. These are replies of HEXPIRE and HPERSIST. */
@@ -29,7 +30,7 @@ const NO_EXPIRY: i32 = -1;
 const NOT_MET: i32 = 0;
 export const CHANGED: i32 = 1;
 export const DELETED: i32 = 2;
-/** There is no memory. */
+/** There is no memory, or the command is refused. */
 export const FAILED: i32 = -3;
 
 /** Returns the element of a field, or 0. Removes expired fields of its page first. */
@@ -37,7 +38,7 @@ function fieldToChange(thread: Thread, target: Target, field: usize): usize {
   const bytes = <u32>(itemEnd(field) - field);
   selectPageOf(target, field, bytes);
   if (hasGone(thread, target)) removeGone(thread, target);
-  const element = findElement(target.page, target.end, 2, field, bytes);
+  const element = searchPage(thread, target, 2, field, bytes);
   // Without memory, expired fields are still in the page.
   return element == 0 || isGone(thread, itemEnd(element)) ? 0 : element;
 }
@@ -79,6 +80,7 @@ export function changeFieldExpiry(thread: Thread, target: Target, options: Field
   if (field == 0) return FAILED;
   const element = fieldToChange(thread, target, field);
   freeItems(thread, field);
+  if (refusesSearches(thread)) return FAILED;
   if (element == 0) return NO_FIELD;
   const value = itemEnd(element);
   const before = expiryOfValue(value);

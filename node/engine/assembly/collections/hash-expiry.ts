@@ -10,6 +10,7 @@ import { endChange, removeElements, tableOfArguments } from './change-elements';
 import { findEntries, putEntries, removeEntries } from './change-pages';
 import { beginCollectionRead, beginCollectionWrite, endCollectionRead, Target, targetOf } from './collection-access';
 import { beginReply, dropReply, endReply, replyArrayHeader } from './collection-reply';
+import { refusesSearches, searchPageOf } from './crowded-pages';
 import {
   CHANGED,
   changeFieldExpiry,
@@ -30,7 +31,7 @@ import {
   REMOVES_EXPIRY,
   SETS_EXPIRY,
 } from './field-options';
-import { findField, replyFields } from './hash';
+import { replyFields } from './hash';
 import { encodeArgument, encodeArguments, entryAt, freeItems, freeTable, ItemTable } from './item-table';
 import { itemEnd } from './page';
 import { collectionAt } from './page-records';
@@ -103,12 +104,12 @@ export function fieldTimes(thread: Thread, unit: i64, since: i64): i32 {
   let touched: u32 = 0;
   for (let index: u32 = 4; index < thread.argc; index++) {
     if (index >= touched) touched = touchArguments(thread, targetOf(thread), index, thread.argc);
-    const field = encodeArgument(thread, index);
+    const field = refusesSearches(thread) ? 0 : encodeArgument(thread, index);
     if (field == 0) {
       dropReply(thread, start);
       return failOutOfMemory(thread);
     }
-    const element = findField(targetOf(thread), field);
+    const element = searchPageOf(thread, targetOf(thread), WIDTH, field, <u32>(itemEnd(field) - field));
     freeItems(thread, field);
     let time: i64 = NO_FIELD;
     if (element != 0 && !isGone(thread, itemEnd(element))) time = expiryOfValue(itemEnd(element));

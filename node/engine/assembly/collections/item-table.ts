@@ -46,12 +46,15 @@ function freeMemory(thread: Thread, memory: usize, scratch: usize): void {
   if (memory != scratch && memory != 0) dropBlob(thread, memory);
 }
 
-/** Makes a table for up to `entries` items. Returns 0 if there is no memory. There is only one table at a time. */
-export function makeTable(thread: Thread, entries: u32): ItemTable {
+/**
+ * Makes a table for up to `entries` items. Returns 0 if there is no memory. Only one table or list at a time can use the
+ * scratch memory.
+ */
+export function makeTable(thread: Thread, entries: u32, usesScratch: bool = true): ItemTable {
   let slots: u32 = 8;
   while (slots < entries * 2) slots <<= 1;
   const bytes = HEADER_BYTES + slots * 4 + (entries + 1) * ENTRY_BYTES;
-  const table = changetype<ItemTable>(takeMemory(thread, bytes, otherScratch(thread)));
+  const table = changetype<ItemTable>(usesScratch ? takeMemory(thread, bytes, otherScratch(thread)) : makeBuffer(thread, bytes));
   if (changetype<usize>(table) == 0) return table;
   memory.fill(changetype<usize>(table), 0, HEADER_BYTES + slots * 4);
   table.mask = slots - 1;

@@ -61,9 +61,10 @@ import {
   targetOf,
 } from './collection-access';
 import { beginReply, dropReply, endReply, replyBytesOfItem, replyItem, replySetHeader } from './collection-reply';
+import { hasPassedTooMany, refusesSearches, searchPageOf } from './crowded-pages';
 import { addEntry, entryAt, findEntry, freeTable, ItemTable, makeTable } from './item-table';
-import { selectFirst, selectNext, selectPageOf } from './hash-pages';
-import { findElement, itemEnd } from './page';
+import { selectFirst, selectNext } from './hash-pages';
+import { itemEnd } from './page';
 
 export const UNION: i32 = 0;
 export const INTERSECTION: i32 = 1;
@@ -132,8 +133,12 @@ function combineSets(thread: Thread, shard: Shard, side: Side, operation: i32, f
     if (index == base) continue;
     findSource(thread, shard, side, index, source);
     if (operation == UNION) addMembers(table, source);
-    else if (isSearched(elementsOf(source, 1), least)) findMembers(table, source, operation == INTERSECTION ? round++ : 0);
+    else if (isSearched(elementsOf(source, 1), least)) findMembers(thread, table, source, operation == INTERSECTION ? round++ : 0);
     else markMembers(table, source, operation == INTERSECTION ? round++ : 0);
+  }
+  if (refusesSearches(thread)) {
+    freeTable(thread, table);
+    return NO_MEMORY;
   }
   thread.length = round;
   return changetype<usize>(table);
@@ -172,12 +177,11 @@ function addMembers(table: ItemTable, source: Target): void {
 }
 
 /** Does the same as `markMembers`, but looks up the entries in the set. */
-function findMembers(table: ItemTable, source: Target, round: u32): void {
-  for (let number: u32 = 1; number <= table.count; number++) {
+function findMembers(thread: Thread, table: ItemTable, source: Target, round: u32): void {
+  for (let number: u32 = 1; number <= table.count && !hasPassedTooMany(thread); number++) {
     const entry = entryAt(table, number);
     if (entry.found != round) continue;
-    selectPageOf(source, entry.item, entry.bytes);
-    if (findElement(source.page, source.end, 1, entry.item, entry.bytes) != 0) entry.found = <usize>round + 1;
+    if (searchPageOf(thread, source, 1, entry.item, entry.bytes) != 0) entry.found = <usize>round + 1;
   }
 }
 

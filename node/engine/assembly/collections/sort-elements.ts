@@ -22,6 +22,7 @@ import { TYPE_SET } from '../twin/record-type';
 import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
 import { canList, elementsOf, Target } from './collection-access';
+import { hasPassedTooMany, refusesSearches } from './crowded-pages';
 import { resolveItem } from './far-items';
 import { selectFirst, selectNext } from './hash-pages';
 import { elementEnd, integerOfItem, isIntegerItem, textLength, textOf, widthOf } from './page';
@@ -108,6 +109,7 @@ export function sortElements(thread: Thread, shard: Shard, side: Side, target: T
 }
 
 export function failLongSort(thread: Thread): i32 {
+  if (refusesSearches(thread)) return failOutOfMemory(thread);
   return fail(thread, MESSAGE_LONG_SORT, MESSAGE_LONG_SORT_LENGTH);
 }
 
@@ -129,6 +131,7 @@ function bytesOfTexts(thread: Thread, shard: Shard, side: Side, target: Target, 
       const item = resolveItem(target.collection, at);
       if (by == 0) bytes += isIntegerItem(item) ? TEXT_SLACK : 0;
       else if (findByPattern(thread, shard, side, by, item)) bytes += thread.length + TEXT_SLACK;
+      if (hasPassedTooMany(thread)) return u64.MAX_VALUE;
     }
   } while (selectNext(target));
   return bytes;

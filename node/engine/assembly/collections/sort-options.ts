@@ -21,8 +21,8 @@ import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
 import { secondTargetOf, setPage } from './collection-access';
 import { isGone } from './field-expiry';
-import { selectPageOf } from './hash-pages';
-import { findElement, itemEnd, textLength, textOf, writeItem } from './page';
+import { searchPageOf } from './crowded-pages';
+import { itemEnd, textLength, textOf, writeItem } from './page';
 
 const STAR: u32 = 42;
 /** Recognising an option takes as long as searching so many bytes of a pattern. */
@@ -159,8 +159,7 @@ function findFieldText(thread: Thread, record: usize, name: usize, length: u32):
   // The key is no longer needed.
   const field = exchangeWindow(thread);
   const bytes = writeItem(field, name, length);
-  selectPageOf(target, field, bytes);
-  const found = findElement(target.page, target.end, 2, field, bytes);
+  const found = searchPageOf(thread, target, 2, field, bytes);
   if (found == 0 || isGone(thread, itemEnd(found))) return false;
   const value = itemEnd(found);
   thread.length = textLength(value, textScratch(thread));

@@ -7,6 +7,7 @@ import { Shard } from '../twin/shard';
 import { Side } from '../twin/table-directory';
 import { buildPage, failLongCollection, storePageWithExpiry, Target } from './collection-access';
 import { beginReply, replyArrayHeader } from './collection-reply';
+import { hasPassedTooMany } from './crowded-pages';
 import { itemBytes, textLength, textOf, writeItem } from './page';
 import { failLongSort, sortedElement } from './sort-elements';
 import { findByPattern, nextGet, sorterOf } from './sort-options';
@@ -36,6 +37,7 @@ export function replySorted(thread: Thread, shard: Shard, side: Side): i32 {
     for (let output: u32 = 0; output < outputs; output++) {
       argument = sorter.gets == 0 ? 0 : nextGet(thread, argument);
       bytes += findOutput(thread, shard, side, argument, element) ? thread.length + 16 : 5;
+      if (hasPassedTooMany(thread)) return failLongSort(thread);
     }
   }
   if (bytes > SORTED_BYTES_MAX) return failLongSort(thread);
@@ -75,6 +77,7 @@ export function storeSorted(thread: Thread, shard: Shard, side: Side, target: Ta
       // An absent value is stored as an empty text.
       const added: u32 = findOutput(thread, shard, side, argument, element) ? itemBytes(thread.address, thread.length) : 1;
       if (added > COLLECTION_BYTES_MAX) return failLongCollection(thread);
+      if (hasPassedTooMany(thread)) return failLongSort(thread);
       bytes += added;
     }
   }

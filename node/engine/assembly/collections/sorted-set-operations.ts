@@ -75,10 +75,11 @@ import {
   replyMembersHeader,
   replyScore,
 } from './collection-reply';
-import { selectFirst, selectNext, selectPageOf } from './hash-pages';
+import { hasPassedTooMany, refusesSearches, searchPageOf } from './crowded-pages';
+import { selectFirst, selectNext } from './hash-pages';
 import { addEntry, entryAt, findEntry, freeTable, freeTemporary, ItemEntry, ItemTable, makeTable, takeTemporary } from './item-table';
 import { viewMembers } from './large-sorted-set';
-import { elementEnd, findElement, itemEnd, scoreOfItem } from './page';
+import { elementEnd, itemEnd, scoreOfItem } from './page';
 import { collectionAt } from './page-records';
 import { orderScored, Scored, SCORED_BYTES, scoredAt, storeScored } from './scored-elements';
 import { bytesOfPages, DIFFERENCE, INTERSECTION, UNION } from './set-operations';
@@ -247,6 +248,11 @@ function combine(thread: Thread): i32 {
     return failOutOfMemory(thread);
   }
   for (let round: u32 = 0; round < keys; round++) addSource(thread, operation, table, memory, scoredAt(sources, round), round);
+  if (refusesSearches(thread)) {
+    freeTable(thread, table);
+    dropBlob(thread, memory);
+    return failOutOfMemory(thread);
+  }
   const wanted = operation.kind == INTERSECTION ? keys - 1 : 0;
   let count: u32 = 0;
   for (let number: u32 = 1; number <= table.count; number++) {
@@ -298,10 +304,9 @@ function searchSource(thread: Thread, table: ItemTable, list: usize, width: u32,
   const wanted = operation.kind == INTERSECTION ? round - 1 : 0;
   for (let number: u32 = 1; number <= table.count; number++) {
     const entry = entryAt(table, number);
-    if (entry.argument != wanted) continue;
+    if (entry.argument != wanted || hasPassedTooMany(thread)) continue;
     thread.work++;
-    selectPageOf(target, entry.item, entry.bytes);
-    const at = findElement(target.page, target.end, width, entry.item, entry.bytes);
+    const at = searchPageOf(thread, target, width, entry.item, entry.bytes);
     if (at != 0) combineMember(operation, list, entry, (width == 2 ? scoreOfItem(itemEnd(at)) : 1) * weight, round);
   }
 }

@@ -56,6 +56,15 @@ export function pageInList(list: usize, index: u32): u32 {
   return load<u32>(list + (<usize>index << 3), 4);
 }
 
+/** Returns the index behind the last entry that has the same page as the entry `first`. */
+// @ts-ignore: decorator
+@inline
+export function endOfPageInList(list: usize, first: u32, count: u32): u32 {
+  let end = first + 1;
+  while (end < count && pageInList(list, end) == pageInList(list, first)) end++;
+  return end;
+}
+
 /**
  * Orders a list of words by their upper halves. The lower ones must be in order already. `spare` has room for the same
  * number. Returns the ordered list.

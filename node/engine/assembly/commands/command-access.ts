@@ -25,6 +25,8 @@ import {
   MESSAGE_NO_REPLICAS_LENGTH,
   MESSAGE_LONG_PAGE,
   MESSAGE_LONG_PAGE_LENGTH,
+  MESSAGE_LONG_SEARCHES,
+  MESSAGE_LONG_SEARCHES_LENGTH,
   MESSAGE_MANY_PAGES,
   MESSAGE_MANY_PAGES_LENGTH,
   MESSAGE_OLD_NODES,
@@ -57,7 +59,7 @@ import {
   parkReasonOf,
   TOO_FEW_REPLICAS,
 } from '../gate';
-import { header, REFUSED_FORMAT, REFUSED_PAGE, REFUSED_PAGES, textScratch, Thread } from '../arena-layout';
+import { header, REFUSED_FORMAT, REFUSED_PAGE, REFUSED_PAGES, REFUSED_SEARCHES, textScratch, Thread } from '../arena-layout';
 import { hashKey, slotOf } from '../memory/hash';
 import { keyBytesOf } from '../memory/key-length';
 import { writeUnsigned } from '../resp/numbers';
@@ -123,6 +125,7 @@ export function failOutOfMemory(thread: Thread): i32 {
   if (refusal == REFUSED_FORMAT) return fail(thread, MESSAGE_OLD_NODES, MESSAGE_OLD_NODES_LENGTH);
   if (refusal == REFUSED_PAGE) return fail(thread, MESSAGE_LONG_PAGE, MESSAGE_LONG_PAGE_LENGTH);
   if (refusal == REFUSED_PAGES) return fail(thread, MESSAGE_MANY_PAGES, MESSAGE_MANY_PAGES_LENGTH);
+  if (refusal == REFUSED_SEARCHES) return fail(thread, MESSAGE_LONG_SEARCHES, MESSAGE_LONG_SEARCHES_LENGTH);
   if (awaitsEviction()) {
     thread.shardAddress = addressOfShard(shardOfCell(cellOfSlot(thread.slot)));
     thread.reason = PARK_MEMORY;

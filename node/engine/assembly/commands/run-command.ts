@@ -112,6 +112,7 @@ import { append, get, multiGet, setIfAbsent, stringLength } from './strings';
 import { replyDigest } from './value-conditions';
 
 export function runCommand(thread: Thread): i32 {
+  thread.passedElements = 0;
   switch (thread.command) {
     case CMD_GET:
       return get(thread);
