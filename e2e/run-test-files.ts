@@ -22,15 +22,17 @@ const stages: readonly (readonly Sequence[])[] = [
   // These wait for timers most of the time, or are short. They change neither hosts nor the operator.
   // The first three have long deadlines, so a host that was cut has time to connect again.
   [
+    ['volumes.own.e2e.ts'],
     ['backup.own.e2e.ts'],
     ['autoscaling.own.e2e.ts'],
     ['users.own.e2e.ts'],
-    ['hibernation.own.e2e.ts'],
     // Only one PolicyEngine can run at a time.
     ['import.own.e2e.ts', 'network-policy.own.e2e.ts'],
+    ['hibernation.own.e2e.ts'],
     ['invalid.e2e.ts'],
     ['pictures.own.e2e.ts'],
     ['image.own.e2e.ts'],
+    ['deletion.e2e.ts'],
     ['leases.e2e.ts'],
   ],
 ];

@@ -5,15 +5,17 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '0 3 * * 0'
 permissions:
   contents: read
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ github.event_name == 'schedule' && 120 || 90 }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -34,7 +36,9 @@ jobs:
         run: sudo systemctl stop docker.socket docker containerd
       # Root's home is that of the user, so that the caches above are found.
       - name: Test
-        run: sudo --preserve-env=CI env "PATH=$PATH" "HOME=$HOME" .ci/run
+        env:
+          ALL_RUNS: ${{ github.event_name == 'schedule' && '1' || '0' }}
+        run: sudo --preserve-env=CI,ALL_RUNS env "PATH=$PATH" "HOME=$HOME" .ci/run
       # The caches are saved by the user.
       - name: Give the caches back
         if: always()

@@ -27,6 +27,12 @@ const five: FaultCluster = {
 export const againWithinMs = 8 * testEnvironment().promiseMs;
 
 /**
+ * `spec.failover` for nodes that get about a fifth of a processor. A new one still compiles its code, and on a slow
+ * machine it pauses for over a second. With the usual promise, its followers then rightly replace it.
+ */
+export const patientFailover = { promiseMilliseconds: 4 * testEnvironment().promiseMs };
+
+/**
  * Nodes transfer their leaderships before they end, if another node can take them. If they are not
  * gone when Kubernetes checks, it checks again after half of their grace period, 151 s.
  */

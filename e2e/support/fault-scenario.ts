@@ -3,7 +3,7 @@
  * the effect on each shard and checks the history.
  */
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { appendFileSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ports } from '@r-db/operator/object-names.ts';
@@ -65,8 +65,6 @@ const wholeMs = 90_000;
 /** Time without a fault before a strike and after its end. */
 const calmMs = 1_000;
 
-let number = 0;
-
 export class FaultScenario {
   readonly title: string;
   readonly cluster: FaultCluster;
@@ -97,8 +95,7 @@ export class FaultScenario {
     { patience }: Pick<RecordedCluster, 'patience'> = {},
   ): Promise<FaultScenario> {
     await waitUntilInSync(cluster);
-    const folder = join(testEnvironment().reports, `history-${++number}`);
-    mkdirSync(folder, { recursive: true });
+    const folder = mkdtempSync(join(testEnvironment().reports, `history-${cluster.name}-`));
     const clients = await RecordedClients.start(
       {
         resp: nodeAddresses(cluster, ports.resp),

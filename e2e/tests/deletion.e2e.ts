@@ -45,7 +45,7 @@ describe('deletion, and objects of other owners', function deletion() {
     });
 
   it('removes everything that was created for a cluster', async () => {
-    await makeCluster(namespace, 'brief', { shards: 4 });
+    await makeCluster(namespace, 'brief', { shards: 4 }, 60);
     expect((await belongings('brief')).length).to.be.above(10);
     await kubectl('delete', 'rdb', 'brief', '-n', namespace, '--timeout=60s');
     await removed('brief');

@@ -4,8 +4,7 @@ import { describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { msBetween, type Operation } from '../history/operation.ts';
 import { nodePods, waitUntilStable } from '../support/demo.ts';
-import { testEnvironment } from '../support/environment.ts';
-import { makeFaultCluster } from '../support/fault-clusters.ts';
+import { makeFaultCluster, patientFailover } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario } from '../support/fault-scenario.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { nodeOf } from '../support/shards.ts';
@@ -25,11 +24,6 @@ const changeSeconds = 180;
  * others, and their first replies took up to 2.7 s.
  */
 const patience = { attemptMs: 10_000, operationMs: 15_000 };
-/**
- * Each node gets about a fifth of a processor here, and a new one still compiles its code. On a slow
- * machine it pauses for over a second. With the usual promise, its followers then rightly replace it.
- */
-const failover = { promiseMilliseconds: 4 * testEnvironment().promiseMs };
 /** Number of operations whose times are printed. They show whether one shard or one protocol was slow. */
 const slowestShown = 6;
 const logLinesShown = 30;
@@ -69,7 +63,7 @@ async function playWithoutFailure(
   cluster: FaultCluster,
   change: (play: FaultScenario) => Promise<void>,
 ): Promise<void> {
-  await makeFaultCluster(cluster, { failover });
+  await makeFaultCluster(cluster, { failover: patientFailover });
   const { history } = await FaultScenario.play(title, cluster, change, { patience });
   const describeOperation = (operation: Operation) => {
     const { process, kind, error = 'ok', startNs } = operation;

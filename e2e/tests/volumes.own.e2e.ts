@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { nodePods } from '../support/demo.ts';
-import { makeFaultCluster } from '../support/fault-clusters.ts';
+import { makeFaultCluster, patientFailover } from '../support/fault-clusters.ts';
 import { type FaultCluster, FaultScenario, waitUntilInSync } from '../support/fault-scenario.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { processOf } from '../support/pods.ts';
@@ -30,7 +30,8 @@ describe('all nodes with volumes end', function volumes() {
   before(async () => {
     await makeVolumes(stored);
     // One test gives all leaderships to one node, and they must stay there.
-    await makeFaultCluster(stored, { persistence, rebalance: { mode: 'Disabled' } });
+    const rebalance = { mode: 'Disabled' };
+    await makeFaultCluster(stored, { persistence, rebalance, failover: patientFailover });
   });
   after(async () => {
     await kubectl('delete', 'rdb', '-n', stored.namespace, stored.name, '--ignore-not-found');
