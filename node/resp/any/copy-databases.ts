@@ -18,6 +18,7 @@ import {
   type StepsCall,
 } from './ask-leader.ts';
 import { copyElements } from './copy-elements.ts';
+import { forwardingLimits } from './limits.ts';
 import { replyEnd } from './reply-end.ts';
 import { type CopiedVersions, type CopyOrder, isTooLong, storeDump } from './store-copy.ts';
 
@@ -101,12 +102,18 @@ export const moveKey = inSteps(async (call) => {
     const undone = await deleteVersion(call, to, copied.target);
     if (isError(undone)) return unfinishedMove(undone);
     if (!isNull(undone)) continue;
-    // A key that expires meanwhile ends in both databases.
+    // A key that expires meanwhile ends in both databases. Otherwise two clients can have popped the same element.
+    if (!canHaveExpired(call, copied)) return bothChanged;
     const isGone = (await isMissing(call, from)) && (await isMissing(call, to));
     return isGone ? one : bothChanged;
   }
   return alwaysChanged;
 });
+
+function canHaveExpired({ services }: StepsCall, { expiryMs }: CopiedVersions): boolean {
+  const latestMs = services.clock.nowMs() + forwardingLimits.leaderClockAheadMs;
+  return expiryMs !== '0' && Number(expiryMs) <= latestMs;
+}
 
 async function isMissing(call: StepsCall, place: Place): Promise<boolean> {
   return zero.equals(await askLeader(call, place, ['EXISTS', place.key]));

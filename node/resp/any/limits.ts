@@ -140,6 +140,8 @@ export const forwardingLimits = {
   stepKeys: 512,
   /** After this time, an unfinished copy of such a collection disappears, because its node has died. */
   unfinishedCopyMs: 60_000,
+  /** MOVE assumes that the clock of a leader can be this far ahead. Less: an expiring key can look like a conflict. */
+  leaderClockAheadMs: 1000,
   /** Waiting commands of other nodes whose keys a leader watches. Each needs up to 2 KiB, and each arrival checks all. */
   arrivalWatchesMax: 1024,
   /** How often a leader removes the watches of commands that their nodes have repeated anyway. */

@@ -6,12 +6,22 @@ import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 import { RequestRouter } from './request-router.ts';
 
-/** Moves the list `x` from database 0 to 1. Returns the reply, and the list in the first three databases. `refusal`: the reply to the deletion. */
-async function moveDuring(lines: readonly string[], refusal?: string) {
+const lifeMs = 600_000;
+
+interface MoveOptions {
+  /** The reply to the deletion. */
+  readonly refusal?: string;
+  /** Called before the deletion. */
+  readonly onPause?: () => void;
+}
+
+/** Moves the list `x` from database 0 to 1. Returns the reply, and the list in the first three databases. */
+async function moveDuring(lines: readonly string[], { refusal, onPause }: MoveOptions = {}) {
   await using served = await serveAny(2);
   await using mover = await RawClient.connect(served.ports[0] ?? 0);
   await using other = await RawClient.connect(served.ports[1] ?? 0);
   await runCommand(other, 'RPUSH', 'k', 'x');
+  await runCommand(other, 'PEXPIRE', 'k', `${lifeMs}`);
   const { send } = RequestRouter.prototype;
   const held = Promise.withResolvers<() => void>();
   RequestRouter.prototype.send = function holdDeletion(request) {
@@ -27,6 +37,7 @@ async function moveDuring(lines: readonly string[], refusal?: string) {
   const resume = await held.promise;
   RequestRouter.prototype.send = send;
   for (const line of lines) await runCommand(other, ...line.split(' '));
+  onPause?.();
   resume();
   const reply = await mover.line();
   const lists: string[] = [];
@@ -41,8 +52,6 @@ describe('MOVE', () => {
   for (const [lines, reply, lists] of [
     [['RPUSH k s'], ':1', ['', 'x,s', '']],
     [['LPOP k'], ':0', ['', '', '']],
-    // The same happens if the key expires.
-    [['DEL k', 'SELECT 1', 'DEL k'], ':1', ['', '', '']],
     [['MOVE k 1'], ':1', ['', 'x', '']],
     [['MOVE k 2'], ':0', ['', '', 'x']],
     [['SELECT 1', 'RPUSH k t'], ':1', ['', 'x,t', '']],
@@ -53,8 +62,25 @@ describe('MOVE', () => {
     });
   }
 
+  it('reports no conflict if the key expires in both databases', async () => {
+    const { now } = Date;
+    const onPause = (): void => {
+      Date.now = () => now() + lifeMs + 1;
+    };
+    try {
+      expect(await moveDuring([], { onPause })).to.deep.equal({ reply: ':1', lists: ['', '', ''] });
+    } finally {
+      Date.now = now;
+    }
+  });
+
+  it('reports a conflict if clients pop its last element from both databases', async () => {
+    const { reply } = await moveDuring(['LPOP k', 'SELECT 1', 'LPOP k']);
+    expect(reply).to.match(/^-ERR the key has changed in both databases/);
+  });
+
   it("has an unknown outcome if it can't delete the source", async () => {
-    expect(await moveDuring([], '-NOREPLICAS too few\r\n')).to.deep.equal({
+    expect(await moveDuring([], { refusal: '-NOREPLICAS too few\r\n' })).to.deep.equal({
       reply: '-UNKNOWN both databases can have the key now: NOREPLICAS too few',
       lists: ['x', 'x', ''],
     });

@@ -26,6 +26,8 @@ export interface CopyOrder {
 export interface CopiedVersions {
   readonly source: string;
   readonly target: string;
+  /** When both keys expire, in milliseconds since the Unix epoch. 0: never. */
+  readonly expiryMs: string;
 }
 
 /** `changed`: the copy must begin again. A buffer is the reply to the client, if nothing was copied. */
@@ -71,7 +73,9 @@ export async function storeDump(
   if (isError(stored)) return stored;
   const [reply = stored, found = stored] = elementsOf(stored);
   if (busyKey.equals(reply.subarray(0, busyKey.length))) return zero;
-  return isError(reply) ? Buffer.from(reply) : { source: version, target: digitsOf(found) };
+  return isError(reply)
+    ? Buffer.from(reply)
+    : { source: version, target: digitsOf(found), expiryMs };
 }
 
 /** `fill` writes the copy into a temporary key, or returns why it can't. The key is renamed if the source still has `version`. */
@@ -122,5 +126,5 @@ async function renameCopy(
   const [, reply = renamed, found = renamed] = elementsOf(renamed);
   // The copy has expired.
   if (isError(reply)) return 'changed';
-  return zero.equals(reply) ? zero : { source: version, target: digitsOf(found) };
+  return zero.equals(reply) ? zero : { source: version, target: digitsOf(found), expiryMs };
 }
