@@ -4,9 +4,10 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { applyObject, deleteOwnObject, recordRefusal, tryWrite } from '../apply-object.ts';
-import type { KubernetesObject } from '../kubernetes-objects.ts';
+import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
+import { isOwn } from '../observe-cluster.ts';
 import { findLosses } from '../plan/lost-shards.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { findBlockingNode } from '../plan/plan-replacement.ts';
@@ -47,7 +48,7 @@ export async function applyStatefulSet(
   built: KubernetesObject,
 ): Promise<KubernetesObject | undefined> {
   const { observed, tools, cluster, findings } = context;
-  const known = observed.statefulSet;
+  const known = observed.statefulSet ?? (await getUncachedSet(context, built));
   const wanted = keepAdmittedClaims({ actual: known, wanted: built });
   const isReplaced =
     known !== undefined &&
@@ -72,6 +73,15 @@ export async function applyStatefulSet(
   await deleteOwnObject(context, resourceTypes.StatefulSet, known, { propagationPolicy: 'Orphan' });
   requestRecheck(findings, limits.releaseRetryMs);
   return undefined;
+}
+
+/** The cache can lack a new StatefulSet. The API server would refuse an update that changes its claims. */
+async function getUncachedSet(
+  { tools, cluster }: Context,
+  built: KubernetesObject,
+): Promise<KubernetesObject | undefined> {
+  const actual = await tools.api.get(resourceTypes.StatefulSet, keyOf(built));
+  return isOwn(cluster, actual) ? actual : undefined;
 }
 
 /**

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
 import { LaggingView } from '../simulation/lagging-view.ts';
-import { usesVolume } from '../specs/volumes.ts';
+import { makesClaims, usesVolume } from '../specs/volumes.ts';
 import { World } from '../testing/world.ts';
 
 const claims = resourceTypes.PersistentVolumeClaim;
@@ -220,6 +220,30 @@ describe('the volumes of a cluster', () => {
     await world.settle(100);
     expect(world.reasonOf('Ready')).to.equal('Ready');
     expect(useVolumes()).to.deep.equal([false, false, false, false, false]);
+  });
+
+  it('are turned on again while the cache lacks the StatefulSet without them', async () => {
+    const { StatefulSet } = resourceTypes;
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.editSpec({ persistence: undefined });
+    await world.reconcile();
+    world.kubernetes.act();
+    expect(world.find(StatefulSet, 'demo')).to.equal(undefined);
+    await world.reconcile();
+    expect(makesClaims(world.get(StatefulSet, 'demo'))).to.equal(false);
+    // A real API server refuses every update that changes the claims.
+    world.api.setFault(({ verb, resource }) =>
+      verb === 'update' && resource === StatefulSet ? { code: 422 } : undefined,
+    );
+    world.editSpec({ persistence });
+    const cached = Object.values(resourceTypes).filter((one) => one !== StatefulSet);
+    await world.reconcile({ view: new LaggingView(world.api.objects, cached) });
+    world.api.setFault(() => undefined);
+    await world.settle(100);
+    expect(world.eventReasons()).not.to.include('Rejected');
+    expect(makesClaims(world.get(StatefulSet, 'demo'))).to.equal(true);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
   it('are turned on even if a pod is lost meanwhile', async () => {
