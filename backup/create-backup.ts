@@ -12,7 +12,13 @@ import type { BackupStore } from './backup-store.ts';
 import { encrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
 import { attemptsMax, retryMs, shardsAtOnce, turnMsMax } from './limits.ts';
-import { type Manifest, nameOfBackup, type ShardObject, writeManifest } from './manifest.ts';
+import {
+  fileOfShard,
+  type Manifest,
+  nameOfBackup,
+  type ShardObject,
+  writeManifest,
+} from './manifest.ts';
 import { deleteIncompleteBackup } from './retention.ts';
 import { encodeShard } from './shard-file.ts';
 
@@ -160,7 +166,7 @@ async function writeShard(
   onPart: () => void,
 ): Promise<ShardObject> {
   const hash = createHash('sha256');
-  const file = `shard-${shard}`;
+  const file = fileOfShard(shard);
   let format: ShardFormat | undefined;
   let bytes = 0;
   async function* noteFormat(): AsyncGenerator<ReadShardResponse> {

@@ -27,8 +27,12 @@ describe('a manifest', () => {
 
   it('names no file outside of its folder', async () => {
     for (const name of ['../other/shard-0', '/etc/passwd', '..', '..\\other', '%2e%2e']) {
-      expect(await readWith([low, { ...high, file: name }])).to.match(/its manifest is damaged/);
+      expect(await readWith([low, { ...high, file: name }])).to.match(
+        /its manifest is damaged: it names a file that belongs to no shard/,
+      );
     }
+    const forged = { ...high, shard: '/../../other', file: 'shard-/../../other' };
+    expect(await readWith([low, forged])).to.match(/belongs to no shard/);
   });
 });
 

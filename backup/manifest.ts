@@ -36,6 +36,9 @@ const file = 'manifest.json';
 
 export const manifestOf = (backup: string): string => `${backup}/${file}`;
 
+/** Returns the name of a shard's file in the folder of a backup. */
+export const fileOfShard = (shard: number): string => `shard-${shard}`;
+
 /** The name of the cluster, and the time of the backup in a fixed length. */
 const nameFormat = /^([^/]+)-(\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ)$/;
 
@@ -121,16 +124,22 @@ export async function readManifest(
   if (!hasFileForEachSlot(manifest)) {
     throw refuse('its manifest is damaged: some slots have no file');
   }
+  // Anybody who can write to the store could otherwise name a file outside of the backup.
+  if (!manifest.shards.every(hasFileOfShard)) {
+    throw refuse('its manifest is damaged: it names a file that belongs to no shard');
+  }
   return manifest;
 }
+
+/** The number is checked, too, because it becomes a part of the name. */
+const hasFileOfShard = ({ shard, file }: ShardObject): boolean =>
+  Number.isInteger(shard) && file === fileOfShard(shard);
 
 function hasFileForEachSlot({ shards }: Manifest): boolean {
   if (!Array.isArray(shards)) return false;
   let next = 0;
   for (const one of shards) {
     if (typeof one?.file !== 'string' || one.firstSlot !== next) return false;
-    // Anybody who can write to the store could otherwise name a file outside of the backup.
-    if (!/^shard-\d+$/.test(one.file)) return false;
     next = one.lastSlot + 1;
   }
   return next === slotCount;
