@@ -13,6 +13,7 @@ import { mayRun, mountsSecret } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import { seedOf } from '../specs/config-map.ts';
 import { buildPeerSecret, type PeerSecret, readPeerSecret } from '../specs/peer-secret.ts';
+import { isOwnClaim, keptClaims } from '../specs/volumes.ts';
 import { readStoredCluster } from './describe-volumes.ts';
 
 /**
@@ -45,7 +46,7 @@ export async function ensurePeerSecret(
   return secret;
 }
 
-/** Returns undefined if only running nodes still have the old content. */
+/** Returns undefined if nodes or volumes need the old content, and the operator doesn't know it. */
 async function createPeerSecret(
   context: Context,
   { name, given }: { readonly name: string; readonly given: Partial<PeerSecret> },
@@ -54,11 +55,8 @@ async function createPeerSecret(
   const { cluster, findings, tools } = context;
   const before = tools.history.knownPeerSecret(cluster.metadata.uid);
   const secret = before ?? (await newPeerSecret(context, name));
-  if (secret === undefined) {
-    findings.lostSecrets.push(
-      `Secret ${name} is missing, and only running nodes still have its content. They continue to serve, but no ` +
-        'node can start. Restore the Secret from one of them, as docs/operations.md describes',
-    );
+  if (typeof secret === 'string') {
+    findings.lostSecrets.push(secret);
     return undefined;
   }
   try {
@@ -79,11 +77,14 @@ async function createPeerSecret(
   }
 }
 
-/** Returns undefined if a running node could not communicate with nodes that have a new Secret. */
-async function newPeerSecret(context: Context, name: string): Promise<PeerSecret | undefined> {
+/** Returns a message for a person if running nodes or volumes would not work with a new Secret. */
+async function newPeerSecret(context: Context, name: string): Promise<PeerSecret | string> {
   const { cluster, observed, tools } = context;
+  const onlyInNodes =
+    `Secret ${name} is missing, and only running nodes still have its content. They continue to serve, but no ` +
+    'node can start. Restore the Secret from one of them, as docs/operations.md describes';
   const running = observed.nodes.flatMap(({ pod }) => (mayRun(pod) ? [pod] : []));
-  if (running.some((pod) => mountsSecret(pod, name))) return undefined;
+  if (running.some((pod) => mountsSecret(pod, name))) return onlyInNodes;
   // Clusters of version 0.1 keep their seed in the ConfigMap, with a copy on the StatefulSet.
   const { statefulSet } = observed;
   const place = { ...keyOf(cluster), name: objectNames(cluster.metadata.name).configMap };
@@ -91,10 +92,24 @@ async function newPeerSecret(context: Context, name: string): Promise<PeerSecret
   const known =
     (isOwn(cluster, configMap) ? seedOf(configMap) : undefined) ??
     (statefulSet && annotationOf(statefulSet, annotations.hashSeed));
-  if (known === undefined && running.length > 0) return undefined;
-  const hashSeed = known ?? (await findSeedOfVolumes(context)) ?? tools.randomHex(8);
+  if (known === undefined && running.length > 0) return onlyInNodes;
+  const oldSeed = known ?? (await findSeedOfVolumes(context));
+  if (oldSeed === undefined && hasUsedVolumes(context)) {
+    const { volumeSecret } = objectNames(cluster.metadata.name);
+    return (
+      `Secret ${name} is missing, and Secret ${volumeSecret} has no copy of its hash seed, which the volumes need. ` +
+      'Restore one of them. Or delete the PersistentVolumeClaims of the cluster, and lose their data'
+    );
+  }
+  const hashSeed = oldSeed ?? tools.randomHex(8);
   return { peerKey: tools.randomHex(32), hashSeed };
 }
+
+/** The status only has an image after all nodes were ready. */
+const hasUsedVolumes = ({ cluster, observed, resolved }: Context): boolean =>
+  resolved.persistence !== undefined &&
+  cluster.status?.image !== undefined &&
+  keptClaims(observed.claims).some((claim) => isOwnClaim(cluster, claim));
 
 /** With another seed, no node could read its volume. */
 async function findSeedOfVolumes(context: Context): Promise<string | undefined> {

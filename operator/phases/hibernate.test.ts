@@ -202,6 +202,37 @@ describe('hibernation', () => {
     expect(data?.['RDB_HASH_SEED']).to.equal(secret.data?.['RDB_HASH_SEED']);
   });
 
+  for (const remedy of ['restores the Secret of the volumes', 'deletes the claims'] as const) {
+    it(`invents no hash seed if both Secrets are lost, until a person ${remedy}`, async () => {
+      const { PersistentVolumeClaim, Secret } = resourceTypes;
+      world.create({ replicationFactor: 3, persistence });
+      await world.settle();
+      world.editSpec({ hibernate: true });
+      await world.settle();
+      const saved = world.get(Secret, 'demo-volumes');
+      for (const secret of world.list(Secret)) world.api.objects.delete(Secret, secret as never);
+      world.restartOperator();
+      Object.assign(world.tools, { randomHex: (bytes: number) => 'ee'.repeat(bytes) });
+      await world.settle();
+      expect(world.list(Secret)).to.deep.equal([]);
+      expect(world.reasonOf('Degraded')).to.equal('SecretLost');
+      const keepsData = remedy !== 'deletes the claims';
+      if (keepsData) {
+        const { name, namespace, labels } = saved.metadata;
+        const metadata = { name, namespace, labels };
+        await world.tools.api.create(Secret, { ...saved, metadata } as typeof saved);
+      } else {
+        for (const claim of world.list(PersistentVolumeClaim)) {
+          world.api.objects.delete(PersistentVolumeClaim, claim as never);
+        }
+      }
+      await world.settle();
+      const seed = world.get(Secret, 'demo-peers').data?.['RDB_HASH_SEED'];
+      expect(seed === saved.data?.['RDB_HASH_SEED']).to.equal(keepsData);
+      expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    });
+  }
+
   it('waits for the end of a restore, because its Job never runs twice', async () => {
     world.create({ persistence, restoreFrom: { from: { claimName: 'backups' } } });
     await world.settle();
