@@ -140,10 +140,7 @@ export interface Engine
   /** Runs the scripts of EVAL and its relatives, with the help of `scriptCalls`. */
   scriptHost: ScriptHost | undefined;
   readonly scriptCalls: ScriptCalls;
-  /**
-   * The clock of the argument `monotonicMs` of `execute`, which reads it between commands to end slow calls. By default, no
-   * time passes.
-   */
+  /** `execute` reads this clock between commands, to end slow calls. By default, no time passes. */
   readMonotonicMs: () => number;
 
   /**

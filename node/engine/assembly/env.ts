@@ -6,7 +6,7 @@
 /** Runs the script of the current command. `protocol`: the RESP version of the client. */
 export declare function runScript(thread: u32, command: i32, protocol: u32): i32;
 
-/** Returns the time of the clock that `thread.monotonicMs` comes from. It needs no system call. */
+/** Returns the time of a monotonic clock. It needs no system call. */
 export declare function readMonotonicMs(): f64;
 
 /** Returns the processor time of this thread, divided by RDB_SCRIPT_LIMIT_FACTOR. */

@@ -193,4 +193,6 @@ export class Thread {
   parkedUnits: u32;
   /** Elements of crowded pages that the searches of the current command have passed (collections/crowded-pages.ts). */
   passedElements: u32;
+  /** When the current call began. `monotonicMs` can be earlier, because the calls for several connections share it. */
+  beganMs: f64;
 }

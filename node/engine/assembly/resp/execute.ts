@@ -122,6 +122,7 @@ export function executeChunk(
   thread.publications = 0;
   thread.committedPublications = 0;
   thread.work = 0;
+  thread.beganMs = readMonotonicMs();
   const stop = runToStop(thread);
   if (thread.gathered != 0) connectionOf(thread).unresolved = 1;
   if (thread.argvCapacity > INLINE_ARGUMENTS && stop != STOP_CALL) dropArguments(thread);
@@ -266,7 +267,7 @@ function executeCommands(thread: Thread): i32 {
  * counts as a full one: it ends, and JavaScript checks its own clock before it serves any connection.
  */
 function chargeSlowCall(thread: Thread): void {
-  if (readMonotonicMs() - thread.monotonicMs > <f64>CALL_MS_MAX) thread.work = max(thread.work, CALL_WORK_MAX);
+  if (readMonotonicMs() - thread.beganMs > <f64>CALL_MS_MAX) thread.work = max(thread.work, CALL_WORK_MAX);
 }
 
 function changesSubscriptions(command: i32): bool {

@@ -66,7 +66,7 @@ export function resetDeadlines(thread: Thread): void {
   budget.overtimeEndsAtMicroseconds = 0;
   budget.scriptsEndAtMicroseconds = 0;
   budget.endsAtMicroseconds = 0;
-  budget.checkedMs = thread.monotonicMs;
+  budget.checkedMs = thread.beganMs;
 }
 
 /** Begins a run of the queue. */
