@@ -85,6 +85,8 @@ function scatterLeaders(): void {
 }
 
 fill();
+// As in a real node, slow calls end early.
+engine.readMonotonicMs = served.services.clock.monotonicMs;
 scatterLeaders();
 port.on('message', (order: 'start' | 'stop') => {
   clearImmediate(nextTurn);

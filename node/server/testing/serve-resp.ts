@@ -1,6 +1,6 @@
 /**
  * Runs a RESP server in the test's own process, with an engine and a topology, but without Leases
- * and workers.
+ * and workers. No time passes during a call of the engine, so a busy machine divides no pipeline.
  */
 
 import { shardToSlots } from '@r-db/proto/slots.ts';
@@ -106,7 +106,6 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
   const all = engines.map((own, thread): Services => {
     const batches = new Batches({ engine: own, onGathered: () => undefined });
     const { turn, time } = turnOf(clock);
-    own.readMonotonicMs = clock.monotonicMs;
     const pubsub = new PubSub({
       ...{ engine: own, batches, time, statistics, thread, ports: mesh[thread] as MeshPorts },
       ...(options.pubsubBounds ?? { queuedBytesMax: 2 ** 24, subscriptionBytesMax: 2 ** 24 }),
