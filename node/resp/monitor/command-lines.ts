@@ -66,7 +66,8 @@ function shownWords(): string[] | undefined {
   const row = reader.row() ?? reader.manyKeysRow();
   if (row === undefined || !fits(row.arity, reader.count)) return undefined;
   const second = row.adminSubcommands.length === 0 ? '' : word(reader.argument(1));
-  if (isAdminCommand(row, second) || row.flags.includes('skip_monitor')) return undefined;
+  // Scripts have the flag `skip_monitor`, but only because Redis shows them earlier than other commands.
+  if (isAdminCommand(row, second)) return undefined;
   const secrets = secretPositions(row.name);
   const words: string[] = [];
   let left: number = serverLimits.monitoredCommandBytes;

@@ -41,6 +41,7 @@ const recorded: readonly (readonly [words: Words, shown: string])[] = [
   [['BLPOP', 'q', '0.01'], '[3] "BLPOP" "q" "0.01"'],
   [['FLUSHDB'], '[3] "FLUSHDB"'],
   [['RESET'], '[0] "RESET"'],
+  [['EVAL', 'return 1', '1', 'a'], '[0] "EVAL" "return 1" "1" "a"'],
   [['PING'], '[0] "PING"'],
 ];
 
