@@ -63,8 +63,13 @@ export async function tryWrite<T>(
 
 export function recordRefusal({ findings }: Context, what: string, error: ApiError): void {
   const list = error.code === 'Forbidden' ? findings.forbidden : findings.rejected;
-  list.push(`${what}: ${error.message}`);
+  const isFrozen = error.message.includes('`immutable` is set');
+  list.push(`${what}: ${error.message}${isFrozen ? frozenAdvice : ''}`);
 }
+
+const frozenAdvice =
+  '. Somebody has made it immutable. Delete it, and then restart the pods with kubectl rollout restart, ' +
+  'because Kubernetes passes no further change of it to running pods';
 
 /**
  * Begins a series of similar writes. The returned function is false after too many refusals from now on.

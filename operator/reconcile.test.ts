@@ -253,6 +253,18 @@ describe('reconcile', () => {
     expect(world.reasonOf('Degraded')).to.equal('NoFault');
   });
 
+  it('explains that pods must restart after somebody made their ConfigMap immutable', async () => {
+    world.create();
+    await world.settle();
+    const message = 'data: Forbidden: field is immutable when `immutable` is set';
+    world.api.setFault(({ verb, resource }) =>
+      verb === 'update' && resource.kind === 'ConfigMap' ? { code: 422, message } : undefined,
+    );
+    world.editSpec({ logLevel: 'debug' });
+    await world.settle();
+    expect(world.condition('ConfigurationValid')?.message).to.match(/Delete it, and then restart/);
+  });
+
   it('reports contradictions in the spec that the schema accepts', async () => {
     world.create({ resources: { limits: { memory: '600Mi', cpu: '8' } } });
     await world.settle();

@@ -28,6 +28,8 @@ export interface FakeRequest {
 export interface FakeFault {
   /** Returns this status code. The request has no effect, unless `applied` is true. */
   readonly code?: number;
+  /** The message that comes with `code`. */
+  readonly message?: string;
   readonly applied?: boolean;
   readonly retryAfterSeconds?: number;
   /** Processes the request only when this promise resolves. */
@@ -182,10 +184,10 @@ export class FakeApi implements AsyncDisposable {
   async answer(request: FakeRequest): Promise<FakeAnswer | 'closed' | 'watch'> {
     this.requests.push(request);
     const fault = this.#fault(request) ?? {};
-    const { code, retryAfterSeconds, garbage } = fault;
+    const { code, message = 'test fault', retryAfterSeconds, garbage } = fault;
     const injected = (status: number): FakeAnswer => ({
       code: status,
-      body: statusOf(new FakeStatus(status, 'Injected', `answered ${status}: test fault`)),
+      body: statusOf(new FakeStatus(status, 'Injected', `answered ${status}: ${message}`)),
       retryAfterSeconds,
     });
     await this.#thaw?.promise;
