@@ -178,6 +178,13 @@ export class ObservationHistory {
     return nowMs;
   }
 
+  /** Lets the times of `unchangedSinceMs` begin again, for all subjects that begin with this UID. */
+  forgetStates(clusterUid: string): void {
+    for (const subject of this.#states.keys()) {
+      if (subject.startsWith(`${clusterUid}/`)) this.#states.delete(subject);
+    }
+  }
+
   forgetFact(fact: string): void {
     this.#firstNoticedMs.delete(fact);
   }

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { usesVolume } from '../specs/volumes.ts';
-import { World } from '../testing/world.ts';
+import { defaultSpec, World } from '../testing/world.ts';
 
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
@@ -72,6 +72,24 @@ describe('hibernation', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
     expect(pods()).to.have.length(3);
     expect(canUpdateLeases()).to.equal(true);
+    expect(world.kubernetes.copies.losses).to.deep.equal([]);
+    expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
+  });
+
+  it('ends with all data if it was interrupted before the pods could start', async () => {
+    const failover = { ...defaultSpec.failover, totalLoss: 'Reset' } as const;
+    world.create({ replicationFactor: 3, persistence, failover });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
+    await world.settle();
+    world.editSpec({ hibernate: false });
+    await world.reconcile();
+    world.editSpec({ hibernate: true });
+    await world.reconcile();
+    world.offsetMs += 2 * limits.volumesMs;
+    world.editSpec({ hibernate: false });
+    await world.settle();
     expect(world.kubernetes.copies.losses).to.deep.equal([]);
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
   });

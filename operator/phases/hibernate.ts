@@ -26,6 +26,8 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   if (await adoptVolumes(context)) return true;
   const { cluster, observed, findings, tools } = context;
   recordStoppedShards(context);
+  // No node can report its volume now. If this time counted as a wait, `Reset` would drop the data at the next start.
+  tools.history.forgetStates(cluster.metadata.uid);
   // The volumes are unreadable without its hash seed, and no running node could restore that.
   const secret = await ensurePeerSecret(context);
   if (secret !== undefined) await describeVolumes(context, secret);
