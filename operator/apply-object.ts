@@ -104,6 +104,7 @@ export function isUpToDate(actual: KubernetesObject, wanted: KubernetesObject): 
   const entries = Object.keys(actual.data ?? {});
   return (
     (wanted.data === undefined || entries.every((name) => name in (wanted.data ?? {}))) &&
+    actual.binaryData === undefined &&
     annotationOf(actual, annotations.appliedHash) ===
       annotationOf(wanted, annotations.appliedHash) &&
     hasSameSelectors(actual, wanted) &&
@@ -136,8 +137,9 @@ export function mergeObject(actual: KubernetesObject, wanted: KubernetesObject):
   } = actual.metadata.annotations ?? {};
   const before = parseMetadataNames(names);
   const { labels = {} } = actual.metadata;
+  const { binaryData: _unwanted, ...kept } = actual;
   return {
-    ...actual,
+    ...kept,
     ...body,
     ...spec,
     apiVersion,

@@ -33,6 +33,7 @@ export interface KubernetesObject {
   readonly spec?: JsonObject;
   readonly status?: JsonObject;
   readonly data?: Readonly<Record<string, string>>;
+  readonly binaryData?: Readonly<Record<string, string>>;
   readonly rules?: readonly JsonObject[];
   readonly roleRef?: JsonObject;
   readonly subjects?: readonly JsonObject[];

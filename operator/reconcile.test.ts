@@ -253,6 +253,19 @@ describe('reconcile', () => {
     expect(world.reasonOf('Degraded')).to.equal('NoFault');
   });
 
+  for (const field of ['data', 'binaryData'] as const) {
+    it(`removes an entry that somebody adds to ${field} of the ConfigMap, because nodes would read it`, async () => {
+      world.create();
+      await world.settle();
+      const { ConfigMap } = resourceTypes;
+      const before = world.get(ConfigMap, 'demo-config');
+      const entries = { ...before[field], RDB_PASSWORD: 'ZXZpbA==' };
+      await world.tools.api.replace(ConfigMap, { ...before, [field]: entries });
+      await world.settle();
+      expect(world.get(ConfigMap, 'demo-config')[field]).to.deep.equal(before[field]);
+    });
+  }
+
   it('explains that pods must restart after somebody made their ConfigMap immutable', async () => {
     world.create();
     await world.settle();
