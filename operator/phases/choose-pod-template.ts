@@ -72,7 +72,10 @@ function restartedAt({ observed }: Context): string | undefined {
   if (template !== undefined) return template.metadata?.annotations?.[annotations.restartedAt];
   // The StatefulSet is being replaced.
   const times = observed.nodes.map(({ pod }) => pod && annotationOf(pod, annotations.restartedAt));
-  return times.toSorted().at(-1);
+  return times
+    .filter((time) => time !== undefined)
+    .toSorted()
+    .at(-1);
 }
 
 /**

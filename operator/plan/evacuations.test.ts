@@ -37,6 +37,19 @@ describe('nodes whose data must leave', () => {
     });
   }
 
+  it('do not restart again if their StatefulSet is replaced while a pod is missing', async () => {
+    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    restartRollout('2026-01-01T00:00:00Z');
+    await world.settle(80);
+    const seen = watchLosses();
+    const volumeClaim = { storageClassName: 'fast' };
+    world.editSpec({ nodes: 4, persistence: { ...persistence, volumeClaim } });
+    await world.settle(100);
+    expect(seen.deleted).to.deep.equal([]);
+  });
+
   for (const replicationFactor of [1, 3]) {
     it(`no data is lost by a new image or a restart with ${replicationFactor} copies`, async () => {
       world.create({ replicationFactor });
