@@ -244,5 +244,13 @@ export function constantsSource(variant: BuildVariant = {}): string {
   constant('PAUSE_READERS', 'bool', variant.pauseReaders === true);
   constant('COMPACT_EAGERLY', 'bool', variant.compactEagerly === true);
   constant('COMPRESS_EAGERLY', 'bool', variant.compressEagerly === true);
-  return `${lines.join('\n')}\n`;
+  return `${lines.join('\n')}\n${fastCommandsSource()}`;
+}
+
+/** A function that returns whether a command has the ACL category `@fast`. */
+function fastCommandsSource(): string {
+  const fast = commands.filter(({ categories }) => categories.includes('@fast'));
+  const cases = fast.map(({ name }) => `case CMD_${name}:`).join(' ');
+  const body = `switch (command) { ${cases} return true; default: return false; }`;
+  return `export function isFastCommand(command: i32): bool { ${body} }\n`;
 }

@@ -120,6 +120,9 @@ export const engineLimits = {
    * thread divides a batch.
    */
   callMsMax: 10,
+  /** Commands of the category `@fast` between two readings of that clock, and the arguments that each of them can have. */
+  untimedCommandsMax: 8,
+  untimedArgumentsMax: 8,
   /**
    * The sources of BITOP have at most this many times the length of the longest value, because a
    * command can't be interrupted.

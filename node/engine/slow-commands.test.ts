@@ -8,10 +8,13 @@ type Commands = readonly (readonly string[])[];
 
 const refused = /^-ERR a transaction may have at most/;
 const repeat = (times: number, ...words: string[]): Commands => Array(times).fill(words);
+/** Commands of the category `@slow`. */
+const increment = ['BITFIELD', '{t}a', 'INCRBY', 'u8', '0', '1'];
+const count = ['BITCOUNT', '{t}a'];
 const framesOf = (commands: Commands): Buffer =>
   Buffer.concat(commands.map((words) => frame(...words)));
 
-/** From now on, each command takes `commandMs`, of which the thread has a processor for `share`. */
+/** From now on, `commandMs` pass between two readings of the clock, of which the thread has a processor for `share`. */
 function slowDown({ engine }: Harness, commandMs: number, share = 1): void {
   let nowMs = 0;
   engine.readMonotonicMs = () => {
@@ -42,19 +45,26 @@ describe('commands that are much slower than their counted work', () => {
   it('end the call of a pipeline, and the next calls continue it', () => {
     const harness = makeHarness();
     slowDown(harness, 4);
-    expect(executeOnce(harness, repeat(100, 'INCR', 'a'))).to.equal(Stop.OutputFull);
+    expect(executeOnce(harness, repeat(100, ...increment))).to.equal(Stop.OutputFull);
     expect(harness.engine.result.commands).to.equal(3);
-    const { text } = runBytes(harness, framesOf(repeat(3, 'INCR', 'a')));
-    expect(text).to.equal(':4\r\n:5\r\n:6\r\n');
+    const { text } = runBytes(harness, framesOf(repeat(2, ...increment)));
+    expect(text).to.equal('*1\r\n:4\r\n*1\r\n:5\r\n');
+  });
+
+  it('can follow each other a few times if they should be fast', () => {
+    const harness = makeHarness();
+    slowDown(harness, 50);
+    expect(executeOnce(harness, repeat(100, 'INCR', 'a'))).to.equal(Stop.OutputFull);
+    expect(harness.engine.result.commands).to.equal(engineLimits.untimedCommandsMax);
+    expect(executeTransaction(harness, repeat(25, 'INCR', '{t}a'), 300)).to.match(refused);
   });
 
   it('end the call of a pipeline of transactions', () => {
     const harness = makeHarness();
-    slowDown(harness, 3);
+    slowDown(harness, 6);
     const transaction = [['MULTI'], ['INCR', 'a'], ['EXEC']];
     executeOnce(harness, Array(50).fill(transaction).flat());
-    expect(run(harness, ['DISCARD'])).to.equal('+OK\r\n');
-    expect(run(harness, ['GET', 'a'])).to.equal('$1\r\n1\r\n');
+    expect(run(harness, ['GET', 'a'])).to.equal('$1\r\n2\r\n');
   });
 
   it('count as a full call, so that many connections do not share a turn', () => {
@@ -64,11 +74,7 @@ describe('commands that are much slower than their counted work', () => {
     expect(harness.engine.result.work).to.be.at.least(engineLimits.callWorkMax);
   });
 
-  for (const words of [
-    ['INCR', '{t}a'],
-    ['SET', '{t}a', '1'],
-    ['EXISTS', '{t}a'],
-  ]) {
+  for (const words of [increment, count, ['EXISTS', ...Array(8).fill('{t}a')]]) {
     it(`end a transaction of ${words[0]}, and the next one has its own time`, () => {
       const harness = makeHarness();
       expect(executeTransaction(harness, repeat(3, ...words), 300)).to.match(refused);
@@ -81,13 +87,13 @@ describe('commands that are much slower than their counted work', () => {
   it('have one time for all runs of a transaction whose replies need a longer buffer', () => {
     const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
     run(harness, ['SETRANGE', '{t}long', String(2 << 20), 'x']);
-    const commands = [...repeat(20, 'EXISTS', '{t}long'), ['GET', '{t}long']];
+    const commands = [...repeat(20, ...count), ['GET', '{t}long']];
     expect(executeTransaction(harness, commands, 10)).to.match(refused);
     expect(executeTransaction(harness, commands, 5)).to.match(/^\*21\r/);
   });
 
   it('do not end a transaction whose thread only waits for a processor', () => {
-    const commands = repeat(50, 'INCR', '{t}a');
+    const commands = repeat(50, ...increment);
     expect(executeTransaction(makeHarness(), commands, 1000, 0.001)).to.match(/^\*50\r/);
   });
 });

@@ -195,4 +195,6 @@ export class Thread {
   passedElements: u32;
   /** When the current call began. `monotonicMs` can be earlier, because the calls for several connections share it. */
   beganMs: f64;
+  /** Commands since the last reading of that clock (resp/call-clock.ts). */
+  untimedCommands: u32;
 }

@@ -9,7 +9,6 @@
  * new state.
  */
 import {
-  CALL_MS_MAX,
   CALL_WORK_MAX,
   CMD_DBSIZE,
   CMD_EXEC,
@@ -59,7 +58,6 @@ import { runCommand } from '../commands/run-command';
 import { setPlain } from '../commands/set';
 import { get } from '../commands/strings';
 import { awaitShard } from '../control';
-import { readMonotonicMs } from '../env';
 import { setAccessClock } from '../eviction/access-bits';
 import { requestRoomForUndone } from '../eviction/memory-need';
 import { MAY_RUN, parkReasonOf, waitForWriter } from '../gate';
@@ -81,6 +79,7 @@ import { hasRoomToReport } from '../twin/gather';
 import { publishHeld, shouldPublish } from '../twin/twin';
 import { countError } from '../engine-counters';
 import { loadPipelineAhead } from './ahead';
+import { chargeSlowCall, startCallClock } from './call-clock';
 import { connectionOf, dropArguments, INCOMPLETE, NOTHING, packArguments, parseCommand, PARSED } from './parse';
 import { dropPieces, Pieces, sendPieces } from './pieces';
 import { isLongCommand, runLongCommand } from './slices';
@@ -122,7 +121,7 @@ export function executeChunk(
   thread.publications = 0;
   thread.committedPublications = 0;
   thread.work = 0;
-  thread.beganMs = readMonotonicMs();
+  startCallClock(thread);
   const stop = runToStop(thread);
   if (thread.gathered != 0) connectionOf(thread).unresolved = 1;
   if (thread.argvCapacity > INLINE_ARGUMENTS && stop != STOP_CALL) dropArguments(thread);
@@ -260,14 +259,6 @@ function executeCommands(thread: Thread): i32 {
     thread.work += thread.argc;
   }
   return STOP_DONE;
-}
-
-/**
- * Work is only an estimate, and a mistake in that of one command must not let clients block the thread. So a slow call
- * counts as a full one: it ends, and JavaScript checks its own clock before it serves any connection.
- */
-function chargeSlowCall(thread: Thread): void {
-  if (readMonotonicMs() - thread.beganMs > <f64>CALL_MS_MAX) thread.work = max(thread.work, CALL_WORK_MAX);
 }
 
 function changesSubscriptions(command: i32): bool {

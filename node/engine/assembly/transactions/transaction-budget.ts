@@ -26,6 +26,7 @@ import {
 } from '../generated/constants';
 import { header, Thread, TRANSACTION_BUDGET_BYTES, transactionBudgetMemory } from '../arena-layout';
 import { readCpuMicroseconds, readMonotonicMs } from '../env';
+import { mustReadClock } from '../resp/call-clock';
 
 /** The counters of one run of the queue, and the deadlines of all runs. A thread runs only one queue at a time. */
 @unmanaged
@@ -83,7 +84,7 @@ export function resetBudget(thread: Thread): void {
 /** Whether another command can run. `entries` is the number of records that the run has written. */
 export function hasBudgetLeft(thread: Thread, entries: u32): bool {
   const budget = budgetOf(thread);
-  if (!hasTimeLeft(budget)) return false;
+  if (mustReadClock(thread) && !hasTimeLeft(budget)) return false;
   if (thread.work <= budget.workLimit) return true;
   if (thread.work > budget.workLimit + budget.overtimeWork) return false;
   if (entries > SCRIPT_ENTRIES_MAX) return false;
