@@ -26,7 +26,7 @@ describe('the copy of a long collection', () => {
     const from = { key: Buffer.from('a'), database: 0 };
     const to = { ...from, database: 1 };
     const copied = await copyElements(call as unknown as StepsCall, { from, to, replaces: true });
-    expect(copied).to.deep.equal({ source: '7', target: '9' });
+    expect(copied).to.deep.equal({ source: '7', target: '9', expiryMs: '0' });
     expect(sent.join('\n')).to.match(/HSET (\S+) gone 1 kept 2 .* HDEL \1 gone EXEC/);
   });
 });
