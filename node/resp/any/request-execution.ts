@@ -64,7 +64,7 @@ export class RequestExecution implements Parked, Holder {
   #failure: ForwardedOutcome | undefined;
   #replyBytes = 0;
   /**
-   * The answer contains only the first replies, because they are long, memory is scarce, or the shard has split.
+   * The answer contains only the first replies, because they are long or slow, memory is scarce, or the shard has split.
    * The client's node requests the others later.
    */
   #isPartial = false;
@@ -230,7 +230,7 @@ export class RequestExecution implements Parked, Holder {
     // A transaction that could stop after each call might never finish.
     const isBeforeExec = consumed > 0 && end === request.commands.length - execBytes;
     this.#canStop = isWhole || (!continues && (stop === Stop.Park || isBeforeExec));
-    this.#isPartial = isWhole && this.#replyBytes >= forwardingLimits.requestReplyBytes;
+    this.#isPartial = isWhole && this.#isAnswerDue;
     if (this.#at > start && isWhole) this.#record(id, held > 0);
     else this.#abandon(id);
     this.#at = end;
@@ -263,6 +263,13 @@ export class RequestExecution implements Parked, Holder {
       default:
         return unreachable(stop);
     }
+  }
+
+  /** A request that needs many commits must end before its patience does. Its rest gets new deadlines. */
+  get #isAnswerDue(): boolean {
+    if (this.#replyBytes >= forwardingLimits.requestReplyBytes) return true;
+    const { clock, promiseMs } = this.#options.context;
+    return this.parkedUntilMs !== 0 && clock.monotonicMs() - this.#parkedSinceMs >= promiseMs();
   }
 
   #countReplies(bytes: number): void {
