@@ -16,10 +16,12 @@ function contents(): Record<'before' | 'batch' | 'cut', Buffer> {
   run(one, ['SET', 'old', 'x'.repeat(300)]);
   run(one, ['SET', 'gone', '1']);
   run(one, ['SET', 'patched', 'z'.repeat(500)]);
+  run(one, ['SET', 'edited', 'z'.repeat(5000)]);
   const before = one.engine.seal(0);
   if (before === undefined || before === 'busy') throw new Error('nothing was sealed');
   one.engine.commit(0);
   run(one, ['SETRANGE', 'patched', '250', 'new']);
+  run(one, ['BITFIELD', 'edited', 'SET', 'u8', '#10', '1', 'SET', 'u8', '#4990', '1']);
   run(one, ['MSET', 'a', '1', 'b', '-70000', 'c', 'text', 'k'.repeat(300), 'y'.repeat(70_000)]);
   run(one, ['SET', 'expires', 'soon', 'EX', '100']);
   run(one, ['EXPIRE', 'old', '100']);
@@ -77,7 +79,7 @@ describe('the check of contents', () => {
       const bytes = whole[form];
       // Most of the content is one long value. Only changes in headers can make it invalid.
       const places = fc.oneof(
-        fc.integer({ min: 0, max: 250 }),
+        fc.integer({ min: 0, max: 310 }),
         fc.integer({ min: 0, max: bytes.length - 1 }),
       );
       fc.assert(

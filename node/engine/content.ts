@@ -13,12 +13,14 @@ const forms = {
 
 const effectBytes = 10;
 const kind = { mask: 3, put: 0, patch: 3 } as const;
-const flag = { expires: 4, integer: 8 } as const;
+const flag = { expires: 4, integer: 8, edits: 8 } as const;
 /** Bits of the type of the value, the highest type, the mark of a large collection, and the type of its pages. */
 const type = { shift: 4, max: valueTypes.length - 1, large: 8, page: 7 } as const;
 
 /** Version before, length of the new value, position, and number of removed bytes. */
 const patchHeaderBytes = 18;
+/** An edit consists of its position and its new bytes. */
+const edit = { bytes: 12, newBytes: 8 } as const;
 const kibibyte = 1024;
 
 /** The header of a batch contains the kept bytes in KiB. */
@@ -104,18 +106,32 @@ function effectAt(bytes: Uint8Array, start: number, patches: { keptBytes: number
   if (!isKnownType(head >> type.shift) || end > bytes.length) return 0;
   if (keyBytes > engineLimits.keyBytesMax) return 0;
   const isString = head >> type.shift === 0;
-  const isInteger = (head & flag.integer) !== 0;
   if (what === kind.patch) {
-    const keptBytes = keptByPatch(bytes, end - valueBytes, valueBytes);
+    const editsBytes = (head & flag.edits) === 0 ? 0 : measureEdits(bytes, end - valueBytes);
+    const keptBytes = keptByPatch(bytes, end - valueBytes, valueBytes - editsBytes);
     patches.keptBytes += keptBytes;
-    return isInteger || keptBytes === 0 ? 0 : end - start;
+    return keptBytes === 0 ? 0 : end - start;
   }
+  const isInteger = (head & flag.integer) !== 0;
   if (what !== kind.put) return isString && valueBytes === 0 ? end - start : 0;
   if (isInteger && !isString) return 0;
   return isInteger && !integerLengths.has(valueBytes) ? 0 : end - start;
 }
 
-/** Returns how many bytes of the old value a patch keeps; 0 if it is invalid. */
+/** Returns the length of the edits of the patch at `at`, with their number; Infinity if they are invalid. */
+function measureEdits(bytes: Uint8Array, at: number): number {
+  const edits = wordAt(bytes, at + patchHeaderBytes);
+  if (edits === 0 || edits > engineLimits.patchEditsMax) return Infinity;
+  const lastPosition = wordAt(bytes, at + 10) - edit.newBytes;
+  for (let index = 0; index < edits; index++) {
+    if (wordAt(bytes, at + patchHeaderBytes + 4 + index * edit.bytes) > lastPosition) {
+      return Infinity;
+    }
+  }
+  return 4 + edits * edit.bytes;
+}
+
+/** Returns how many bytes of the old value a patch keeps; 0 if it is invalid. `length`: without its edits. */
 function keptByPatch(bytes: Uint8Array, at: number, length: number): number {
   const added = length - patchHeaderBytes;
   const valueBytes = wordAt(bytes, at + 6);

@@ -357,11 +357,17 @@ export const engineLimits = {
    * patch needs 18 bytes more, and followers must read the old value.
    */
   patchKeptBytesMin: 128,
+  /** A patch can have edits if its changes are this far apart. Less: each change of a collection's page searches for them. */
+  patchEditedBytesMin: 4096,
+  /** Edits of one patch. They must fit into the exchange window. */
+  patchEditsMax: 8192,
+  /** The search for edits ends when further ones would cost this much more than they save. More: each new value takes longer. */
+  patchEditsLossBytesMax: 256,
   /**
    * The highest format of log entries and snapshots that this version reads and writes
    * (assembly/twin/content-format.ts).
    */
-  contentFormat: 2,
+  contentFormat: 3,
   /** Up to this length, a loop copies faster than a call that needs a view. */
   loopCopyBytesMax: 128,
   /** Values up to this length pass through the exchange window. Longer ones are copied directly. */
@@ -432,8 +438,9 @@ assertRelation(
 // the group.
 assertRelation(limits.directoryDepthMax + 32 <= 52, 'a scan cursor has at most 52 bits');
 assertRelation(
-  limits.exchangedValueBytesMax + 65_536 + 4096 <= limits.exchangeWindowBytes,
-  'the longest key and a value that is not long fit into the exchange window',
+  limits.exchangedValueBytesMax + 12 * limits.patchEditsMax + 65_536 + 4096 <=
+    limits.exchangeWindowBytes,
+  'the longest key, all edits of a patch and a value that is not long fit into the exchange window',
 );
 assertRelation(limits.patchKeptBytesMin >= 18, 'a patch is not longer than the value');
 assertRelation(limits.waitNanosecondsMax <= 1_000_000, 'a thread waits at most 1 ms');

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { problemOfContent } from './content.ts';
 import { EngineError } from './engine-error.ts';
@@ -184,6 +185,75 @@ describe('a patch', () => {
     expect(two.engine.apply(0, [patch])).to.equal(true);
     expect(two.engine.apply(0, [removal])).to.equal(true);
     expectEqual(one, two);
+  });
+});
+
+describe('a patch with edits', () => {
+  const filterBytes = 2 ** 20;
+  const createFilter = ['SETBIT', 'k', `${filterBytes * 8 - 1}`, '1'];
+  const setBits = (count: number): string[] => {
+    const step = Math.floor((filterBytes * 8 - 8) / count);
+    const fields = Array.from({ length: count }, (_, bit) => ['SET', 'u1', `${bit * step}`, '1']);
+    return ['BITFIELD', 'k', ...fields.flat()];
+  };
+
+  it('contains only the scattered bits of a Bloom filter', () => {
+    const [one, two] = [leader(), follower()];
+    two.engine.apply(0, [written(one, ...createFilter)]);
+    const content = written(one, ...setBits(7));
+    expect(content.length).to.be.lessThan(150);
+    expect(two.engine.costOf(content)).to.be.within(filterBytes, filterBytes * 1.02);
+    two.engine.apply(0, [content]);
+    expect(two.engine.usedContentFormat()).to.equal(3);
+    expectEqual(one, two);
+  });
+
+  it('is not sent to older nodes', () => {
+    const [one, two] = [leader(), follower()];
+    one.engine.limitContentFormat(2);
+    two.engine.apply(0, [written(one, ...createFilter), written(one, ...setBits(7))]);
+    expect([one, two].map(({ engine }) => engine.usedContentFormat())).to.deep.equal([1, 1]);
+    expectEqual(one, two);
+  });
+
+  it('has the rest as new bytes if there are too many, at each place of the exchange window', () => {
+    const bits = setBits(1000).slice(2);
+    for (const before of [0, 100_000, 200_000, 262_060, 262_080, 262_100]) {
+      const [one, two] = [leader(), follower()];
+      two.engine.apply(0, [written(one, ...createFilter)]);
+      run(one, ['MULTI']);
+      run(one, ['SET', '{k}before', 'v'.repeat(before)]);
+      for (let shift = 0; shift < 10; shift++) {
+        const shifted = bits.map((word, at) => (at % 4 === 2 ? `${+word + shift * 800}` : word));
+        run(one, ['BITFIELD', 'k', ...shifted]);
+      }
+      const content = written(one, 'EXEC');
+      expect(content.length - before).to.be.within(filterBytes * 0.2, filterBytes * 0.4);
+      two.engine.apply(0, [content]);
+      expectEqual(one, two);
+    }
+  });
+
+  it('makes the same value from any changes, and is never longer than that', () => {
+    const [one, two] = [leader(), follower()];
+    const change = fc.record({
+      position: fc.integer({ min: 0, max: text.length + 50 }),
+      bytes: fc.string({ minLength: 1, maxLength: 700, size: 'medium' }),
+    });
+    const check = fc.property(fc.array(change, { minLength: 2 }), fc.nat(100), (changes, cut) => {
+      const value = Buffer.from(text.padEnd(text.length + 750));
+      const ends = changes.map(({ position, bytes }) => position + value.write(bytes, position));
+      const changed = value.toString('latin1', 0, Math.max(text.length, ...ends) - cut);
+      two.engine.apply(0, [written(one, 'SET', 'k', text)]);
+      const content = written(one, 'SET', 'k', changed);
+      expect(content.length).to.be.at.most(changed.length + 27);
+      two.engine.apply(0, [content]);
+      lead(two.engine, 0, ++term);
+      expect(run(two, ['GET', 'k'])).to.equal(`$${changed.length}\r\n${changed}\r\n`);
+      two.engine.publish(0, { role: 'elsewhere' });
+    });
+    let term = 1;
+    fc.assert(check);
   });
 });
 

@@ -127,10 +127,11 @@ export class Thread {
   /** Where JavaScript must write the rest of a long value (0: nowhere), and the length of that rest. */
   fill: usize;
   fillBytes: u32;
-  /** Bytes that a patch keeps at both ends, its log entry, and the bytes that all patches keep (twin/patch.ts). */
+  /** Bytes that a patch keeps at both ends, its log entry, its edits, and the bytes that all patches keep (twin/patch.ts). */
   keptStart: u32;
   keptEnd: u32;
   patchedEntry: usize;
+  patchEdits: u32;
   keptBytes: u32;
   /** 1: the copy to which this thread applies entries lacks keys of later cuts. */
   isPartial: u32;

@@ -13,6 +13,7 @@ export function narrowModule(wide = testsWide): Promise<WebAssembly.Module> {
     tableGroupsMax: 1,
     directoryDepthMax: 3,
     patchKeptBytesMin: 18,
+    patchEditedBytesMin: 16,
   };
   return variantModule(
     'narrow',

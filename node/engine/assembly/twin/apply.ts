@@ -25,12 +25,13 @@ import {
   sideOf,
 } from './cell';
 import { hasCopyListeners, reportChangedKeys } from './changed-keys';
-import { FORMAT_OF_PATCHES, formatOfRecord, noteFormat } from './content-format';
+import { FORMAT_OF_EDITS, FORMAT_OF_PATCHES, formatOfRecord, noteFormat } from './content-format';
 import { markRemoval, markUnknownRemovals } from './removal-marks';
 import { findSlot, raiseRemovals } from './table-directory';
 import {
   BATCH_HEADER_BYTES,
   EFFECT_BYTES,
+  EFFECT_EDITS,
   EFFECT_EXPIRE,
   EFFECT_EXPIRES,
   EFFECT_INTEGER,
@@ -42,7 +43,7 @@ import {
   KIND_MASK,
 } from './effects';
 import { tryLock, unlock } from './lock';
-import { isPatchOf, keptBytesOf, PATCH_HEADER_BYTES, recordOfPatch } from './patch';
+import { editsOf, isPatchOf, keptBytesOf, patchHeaderBytes, recordOfPatch } from './patch';
 import {
   dropBlob,
   freeRecord,
@@ -224,7 +225,7 @@ function applyEffect(
   const type = head >> EFFECT_TYPE_SHIFT;
   if (!isKnownType(type)) return MALFORMED;
   if (type != TYPE_STRING && (kind == EFFECT_REMOVE || kind == EFFECT_EXPIRE)) return MALFORMED;
-  if ((type != TYPE_STRING || kind == EFFECT_PATCH) && head & EFFECT_INTEGER) return MALFORMED;
+  if (type != TYPE_STRING && kind != EFFECT_PATCH && head & EFFECT_INTEGER) return MALFORMED;
   const version = <u64>load<u32>(at, 4) | (<u64>load<u16>(at, 8) << 32);
   let length = <u32>load<u8>(at, 1);
   let valueBytes = <u32>load<u16>(at, 2);
@@ -257,12 +258,15 @@ function applyEffect(
   if ((kind == EFFECT_REMOVE || kind == EFFECT_EXPIRE) && valueBytes != 0) return MALFORMED;
   if (header + keyBytes > left) return 0;
   const there = min<u32>(valueBytes, left - header - keyBytes);
+  let edits: u32 = 0;
+  let kept: u32 = 0;
   if (kind == EFFECT_PATCH) {
-    if (there < valueBytes && isTooShort(valueBytes, there, PATCH_HEADER_BYTES)) return 0;
-    const kept = keptBytesOf(from + keyBytes, valueBytes);
-    if (kept == 0) return MALFORMED;
+    if (head & EFFECT_EDITS) edits = editsOf(from + keyBytes, there);
+    if (there < valueBytes && isTooShort(valueBytes, there, patchHeaderBytes(edits))) return 0;
+    kept = keptBytesOf(from + keyBytes, valueBytes, edits);
+    if (kept == 0 || (head & EFFECT_EDITS && edits == 0)) return MALFORMED;
     thread.keptBytes += kept;
-    noteFormat(FORMAT_OF_PATCHES);
+    noteFormat(edits == 0 ? FORMAT_OF_PATCHES : FORMAT_OF_EDITS);
   }
   const cell = cellOfKey(from, length);
   // The mutex of this shard doesn't protect the cells of other shards.
@@ -282,8 +286,8 @@ function applyEffect(
       // A later cut contains the key, or the copy already contains its removal.
       if (!thread.isPartial && version > shard.sequence) return DIVERGED;
     } else if (isNews) {
-      if (!isPatchOf(thread, patch, valueBytes, type, before)) return DIVERGED;
-      const record = recordOfPatch(thread, from, length, before, valueBytes, there, expiryMs, must);
+      if (!isPatchOf(thread, patch, kept, type, before)) return DIVERGED;
+      const record = recordOfPatch(thread, from, length, before, valueBytes, edits, there, expiryMs, must);
       if (record == 0 || !storeEffect(thread, shard, cell, hash, slot, record, version, must)) return OUT_OF_MEMORY;
       if (isStreamType(type)) countArrival(cell, hash);
     }

@@ -5,6 +5,7 @@
  *   0   strings in database 0
  *   1   also collections, other databases, and patches
  *   2   also fields of hashes that expire
+ *   3   also patches with edits
  *
  * A leader stores nothing that another node of the cluster can't read. Once a format is used, older nodes can't
  * join any more. If older nodes can't read a new kind of record or effect, add a number.
@@ -16,6 +17,7 @@ import { isInDatabase } from './record';
 import { isCollection } from './record-type';
 
 export const FORMAT_OF_PATCHES: u32 = 1;
+export const FORMAT_OF_EDITS: u32 = 3;
 
 // @ts-ignore: decorator
 @inline

@@ -41,8 +41,8 @@ import {
   valueLength,
 } from './record';
 import { packedLength, samePacked } from './packed';
-import { FORMAT_OF_PATCHES, useFormat } from './content-format';
-import { findKeptBytes, PATCH_HEADER_BYTES, patchBytes, writePatchHeader } from './patch';
+import { FORMAT_OF_EDITS, FORMAT_OF_PATCHES, useFormat } from './content-format';
+import { findKeptBytes, patchBytes, patchHeaderBytes, writePatchHeader } from './patch';
 import { fullTypeOf } from './record-type';
 import { findSlot, tableOf } from './table-directory';
 import { sideOf } from './cell';
@@ -63,6 +63,8 @@ export const EFFECT_PATCH: u32 = 3;
 export const KIND_MASK: u32 = 3;
 export const EFFECT_EXPIRES: u32 = 4;
 export const EFFECT_INTEGER: u32 = 8;
+/** In a patch, the same flag means that it has edits. */
+export const EFFECT_EDITS: u32 = 8;
 /** Puts and patches contain the full type of the value (record-type.ts) in these bits. */
 export const EFFECT_TYPE_SHIFT: u32 = 4;
 export const EFFECT_BYTES: u32 = 10;
@@ -121,7 +123,10 @@ function kindOfEntry(thread: Thread, shard: Shard, entry: usize): u32 {
   if (before == 0) return EFFECT_PUT;
   if (sharesValue(before, after)) return EFFECT_EXPIRE;
   thread.patchedEntry = entry;
-  return findKeptBytes(thread, before, after) && useFormat(FORMAT_OF_PATCHES) ? EFFECT_PATCH : EFFECT_PUT;
+  if (!findKeptBytes(thread, before, after, true)) return EFFECT_PUT;
+  const needsOlderFormat = thread.patchEdits != 0 && !useFormat(FORMAT_OF_EDITS);
+  if (needsOlderFormat && !findKeptBytes(thread, before, after, false)) return EFFECT_PUT;
+  return useFormat(FORMAT_OF_PATCHES) ? EFFECT_PATCH : EFFECT_PUT;
 }
 
 // @ts-ignore: decorator
@@ -129,6 +134,13 @@ function kindOfEntry(thread: Thread, shard: Shard, entry: usize): u32 {
 function valueBytesOfEffect(thread: Thread, kind: u32, record: usize): u32 {
   if (kind == EFFECT_PUT) return carriedLength(record);
   return kind == EFFECT_PATCH ? patchBytes(thread, record) : 0;
+}
+
+/** `findKeptBytes` was called before, if it is a patch. */
+// @ts-ignore: decorator
+@inline
+function flagOfEdits(thread: Thread, kind: u32): u32 {
+  return kind == EFFECT_PATCH && thread.patchEdits != 0 ? EFFECT_EDITS : 0;
 }
 
 function effectBytes(kind: u32, record: usize, value: u32): u32 {
@@ -190,7 +202,7 @@ export function markEntries(thread: Thread, shard: Shard): bool {
   for (let index = first; index < end; index++) {
     const entry = entryAt(shard, index);
     const kind = kindOfEntry(thread, shard, entry);
-    store<u8>(entry, <u8>kind, ENTRY_KIND);
+    store<u8>(entry, <u8>(kind | flagOfEdits(thread, kind)), ENTRY_KIND);
     if (kind == SUPERSEDED) continue;
     const record = recordOfEntry(entry);
     bytes += effectBytes(kind, record, valueBytesOfEffect(thread, kind, record));
@@ -229,15 +241,18 @@ export function appendEffect(
 ): bool {
   const key = keyLength(record);
   const value = valueBytesOfEffect(thread, kind, record);
-  const long = value > EXCHANGED_VALUE_BYTES_MAX;
+  const header = kind == EFFECT_PATCH ? patchHeaderBytes(thread.patchEdits) : 0;
+  const bytes = value - header;
+  const long = bytes > EXCHANGED_VALUE_BYTES_MAX;
   const list = (thread.exchangeLong + 1) * LONG_ENTRY_BYTES;
-  const most = thread.exchangeEnd + EFFECT_BYTES + 16 + keyBytesOf(key) + (long ? PATCH_HEADER_BYTES : value) + list;
+  const most = thread.exchangeEnd + EFFECT_BYTES + 16 + keyBytesOf(key) + (long ? header : value) + list;
   if (most > EXCHANGE_WINDOW_BYTES) return false;
   const window = exchangeWindow(thread);
   const effect = window + thread.exchangeEnd;
   const hasExpiry = kind != EFFECT_REMOVE && expires(record);
   const flags =
     (hasExpiry ? EFFECT_EXPIRES : 0) |
+    flagOfEdits(thread, kind) |
     (kind == EFFECT_PUT && formOf(record) == FORM_INTEGER ? EFFECT_INTEGER : 0) |
     (kind == EFFECT_PUT || kind == EFFECT_PATCH ? fullTypeOf(record) << EFFECT_TYPE_SHIFT : 0);
   store<u8>(effect, <u8>(kind | flags));
@@ -261,11 +276,9 @@ export function appendEffect(
   copyBytes(at, keyOf(record), keyBytesOf(key));
   at += keyBytesOf(key);
   let first: u32 = 0;
-  let bytes = value;
   if (kind == EFFECT_PATCH) {
     writePatchHeader(thread, at, before, record);
-    at += PATCH_HEADER_BYTES;
-    bytes -= PATCH_HEADER_BYTES;
+    at += header;
     first = thread.keptStart;
   }
   if (long) {
@@ -347,14 +360,15 @@ function appendEffects(thread: Thread, shard: Shard): void {
   let index = thread.sealNext;
   for (; index < shard.logEntries; index++) {
     const entry = entryAt(shard, index);
-    const kind = <u32>load<u8>(entry, ENTRY_KIND);
-    if (kind == SUPERSEDED) continue;
+    const marked = <u32>load<u8>(entry, ENTRY_KIND);
+    if (marked == SUPERSEDED) continue;
+    const kind = marked & KIND_MASK;
     const record = recordOfEntry(entry);
     let before: usize = 0;
     if (kind == EFFECT_PATCH) {
       before = committedRecord(shard, entry);
       // With a single patch, `markEntries` has just found them.
-      if (thread.patchedEntry != entry) findKeptBytes(thread, before, record);
+      if (thread.patchedEntry != entry) findKeptBytes(thread, before, record, (marked & EFFECT_EDITS) != 0);
       thread.patchedEntry = entry;
     }
     if (!appendEffect(thread, kind, record, load<u64>(entry, 8), false, before)) break;
