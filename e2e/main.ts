@@ -8,7 +8,8 @@ import { cpus } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runApplicationTests } from './applications/run.ts';
-import { buildBinaries, hashOf } from './cluster/build.ts';
+import { buildBinaries } from './cluster/build.ts';
+import { hashOf } from './cluster/cache.ts';
 import { down } from './cluster/down.ts';
 import { ClusterError } from './cluster/errors.ts';
 import { heal } from './cluster/faults.ts';
@@ -119,7 +120,7 @@ async function main(): Promise<number> {
         ...{ kind: 'own', layout, reports, kills, seed, promiseMs, writeFigures },
         ...{ image, imageId: loadedImages(layout)[image] ?? '' },
         ...{ kubeconfig: inState.kubeconfig(layout, 'admin') },
-        ...{ kube: binaries.kube, helm: binaries.helm, judge: binaries.judge },
+        ...{ kubectl: binaries.kubectl, helm: binaries.helm, judge: binaries.judge },
       },
       grep,
     );
@@ -144,8 +145,8 @@ async function onExisting(
 ): Promise<number> {
   if (!existsSync(kubeconfig)) throw new ClusterError(`--kubeconfig: there is no ${kubeconfig}`);
   requireGo(process.env);
-  const { kube, helm, judge } = await buildBinaries(layout, process.env);
-  const tools = { kubeconfig, kube, helm, judge };
+  const { kubectl, helm, judge } = await buildBinaries(layout, process.env);
+  const tools = { kubeconfig, kubectl, helm, judge };
   return await runTests(
     { kind: 'existing', layout, ...options, image, imageId: image, ...tools },
     grep,

@@ -1,5 +1,5 @@
 # Runs .ci/run, which is all of CI, on a hosted machine. It needs what docs/testing-on-kubernetes.md lists:
-# Linux, root, Debian's packages (the tests install those that are missing), Go 1.24 or later, and Node.js 20 or later.
+# Linux, root, Debian's packages (the tests install those that are missing), micromamba, Go 1.24 or later, and Node.js 20 or later.
 name: CI
 on:
   push:
@@ -26,11 +26,12 @@ jobs:
         with:
           go-version: '1.24'
           cache: false
-      # Kubernetes and helm are built from source once, which takes about 6 minutes.
+      - uses: mamba-org/setup-micromamba@v2
+      # Programs and applications are built or installed once, which takes minutes.
       - uses: actions/cache@v4
         with:
           path: ~/.cache/r_db
-          key: r_db-${{ hashFiles('e2e/cluster/kubernetes/**', 'e2e/cluster/build.ts', 'e2e/linearizability/**') }}
+          key: r_db-${{ hashFiles('e2e/cluster/programs/**', 'e2e/cluster/build.ts', 'e2e/linearizability/**') }}
       # The tests start a containerd of their own, and need the processors for themselves.
       - name: Stop the machine's Docker
         run: sudo systemctl stop docker.socket docker containerd

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { LocalCluster } from '@r-db/node/dev/local-cluster.ts';
 import { BenchError } from '../errors.ts';
 import { limits } from '../limits.ts';
-import { EtcdCluster, type EtcdProgram } from '../servers/etcd.ts';
+import { EtcdCluster } from '../servers/etcd.ts';
 import { projectVersion } from '../servers/rdb.ts';
 import { handBack, startLocalRdb, untilInSync } from '../servers/rdb-cluster.ts';
 import { RedisCluster } from '../servers/redis-cluster.ts';
@@ -66,7 +66,7 @@ export async function startRedisSubject(nodeTimeoutMs: number): Promise<Subject>
   };
 }
 
-export async function startEtcdSubject(program: EtcdProgram): Promise<Subject> {
+export async function startEtcdSubject(program: string): Promise<Subject> {
   const cluster = await EtcdCluster.start(program, 3);
   let killed = -1;
   return {

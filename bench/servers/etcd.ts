@@ -12,12 +12,6 @@ import { limits } from '../limits.ts';
 import { type Child, outputOf, startChild } from '../process.ts';
 import type { Contender } from './contender.ts';
 
-/** A command that runs etcd: the program, and the arguments before those of etcd. */
-export interface EtcdProgram {
-  readonly command: string;
-  readonly argv: readonly string[];
-}
-
 export interface EtcdMember {
   readonly port: number;
   readonly peerPort: number;
@@ -28,11 +22,11 @@ export interface EtcdMember {
 export class EtcdCluster implements AsyncDisposable {
   readonly version: string;
   readonly members: readonly EtcdMember[];
-  readonly #program: EtcdProgram;
+  readonly #program: string;
   readonly #directory: string;
 
-  static async start(program: EtcdProgram, count: number): Promise<EtcdCluster> {
-    const output = await outputOf(program.command, [...program.argv, '--version'], 'etcd-server');
+  static async start(program: string, count: number): Promise<EtcdCluster> {
+    const output = await outputOf(program, ['--version'], 'etcd-server');
     const version = /etcd Version: ([\d.]+)/.exec(output)?.[1] ?? 'unknown';
     const members: EtcdMember[] = [];
     for (let i = 0; i < count; i++) {
@@ -51,7 +45,7 @@ export class EtcdCluster implements AsyncDisposable {
   }
 
   private constructor(
-    program: EtcdProgram,
+    program: string,
     made: {
       readonly version: string;
       readonly members: readonly EtcdMember[];
@@ -83,9 +77,9 @@ export class EtcdCluster implements AsyncDisposable {
       'quota-backend-bytes': String(8 * 2 ** 30),
     };
     const named = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const argv = [...this.#program.argv, '--unsafe-no-fsync', ...named];
+    const argv = ['--unsafe-no-fsync', ...named];
     member.child = await startChild({
-      command: this.#program.command,
+      command: this.#program,
       argv,
       debianPackage: 'etcd-server',
       isReady: async () => (await metrics(member.port)).includes('etcd_server_has_leader 1'),
@@ -113,7 +107,7 @@ export class EtcdCluster implements AsyncDisposable {
 }
 
 /** Clients connect to the leader, because other members would forward each request. */
-export async function startEtcd(program: EtcdProgram, count: number): Promise<Contender> {
+export async function startEtcd(program: string, count: number): Promise<Contender> {
   const cluster = await EtcdCluster.start(program, count);
   const leader = await cluster.leader();
   return {

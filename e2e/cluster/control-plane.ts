@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Binaries } from './build.ts';
 import {
   apiServerPort,
   controlPlane,
@@ -29,16 +30,17 @@ const readyPort = 8181;
 const aheadOfOthers = ['nice', '-n', '-10'];
 
 /** Resolves when the API server serves. */
-export async function startControlPlane(layout: Layout, kube: string): Promise<void> {
+export async function startControlPlane(layout: Layout, binaries: Binaries): Promise<void> {
   const keys = inState.keys(layout);
-  const start = (name: string, ...args: readonly string[]) =>
-    startServer(layout, name, controlPlane.namespace, [kube, ...args]);
-  const startAhead = (name: string, ...args: readonly string[]) =>
-    startServer(layout, name, controlPlane.namespace, [...aheadOfOthers, kube, ...args]);
+  const server = (program: string) => join(binaries.servers, program);
+  const start = (name: string, ...command: readonly string[]) =>
+    startServer(layout, name, controlPlane.namespace, command);
+  const startAhead = (name: string, ...command: readonly string[]) =>
+    start(name, ...aheadOfOthers, ...command);
   writeConfiguration(layout);
   startAhead(
     'etcd',
-    ...['etcd', '--data-dir', join(layout.state, 'etcd'), '--log-level', 'warn'],
+    ...[binaries.etcd, '--data-dir', join(layout.state, 'etcd'), '--log-level', 'warn'],
     // The data lives no longer than the cluster, so nothing is lost if the machine stops.
     '--unsafe-no-fsync',
     ...['--listen-client-urls', 'http://127.0.0.1:2379'],
@@ -47,7 +49,7 @@ export async function startControlPlane(layout: Layout, kube: string): Promise<v
   );
   startAhead(
     'apiserver',
-    ...['kube-apiserver', '--etcd-servers', 'http://127.0.0.1:2379', '--cert-dir', keys],
+    ...[server('kube-apiserver'), '--etcd-servers', 'http://127.0.0.1:2379', '--cert-dir', keys],
     ...['--advertise-address', controlPlane.address, '--bind-address', '0.0.0.0'],
     ...['--secure-port', `${apiServerPort}`, '--service-cluster-ip-range', serviceCidr],
     ...['--authorization-mode', 'Node,RBAC', '--enable-admission-plugins', 'NodeRestriction'],
@@ -61,7 +63,7 @@ export async function startControlPlane(layout: Layout, kube: string): Promise<v
     ...['--audit-policy-file', join(layout.state, 'audit-policy.yaml')],
     ...['--audit-log-path', inState.audit(layout)],
   );
-  const ready = [...kubectl(layout, kube), 'get', '--raw', '/readyz'];
+  const ready = [...kubectl(layout, binaries), 'get', '--raw', '/readyz'];
   await waitUntil(
     `the API server is ready (${inState.log(layout, 'apiserver')})`,
     apiServerReadyMs,
@@ -70,7 +72,7 @@ export async function startControlPlane(layout: Layout, kube: string): Promise<v
   start(
     'controller-manager',
     ...[
-      'kube-controller-manager',
+      server('kube-controller-manager'),
       '--kubeconfig',
       inState.kubeconfig(layout, 'controller-manager'),
     ],
@@ -86,31 +88,41 @@ export async function startControlPlane(layout: Layout, kube: string): Promise<v
   );
   start(
     'scheduler',
-    ...['kube-scheduler', '--kubeconfig', inState.kubeconfig(layout, 'scheduler')],
+    ...[server('kube-scheduler'), '--kubeconfig', inState.kubeconfig(layout, 'scheduler')],
     ...['--leader-elect=false', '--bind-address', '127.0.0.1'],
   );
-  startAhead('coredns', 'coredns', '-conf', join(layout.state, 'Corefile'));
+  startAhead('coredns', server('coredns'), '-conf', join(layout.state, 'Corefile'));
 }
 
 /** Resolves when the kubelet of the host has started completely and has registered its Node. */
-export async function waitForNode(layout: Layout, kube: string, name: string): Promise<void> {
-  await waitForObject(layout, kube, '--for=create', `node/${name}`);
+export async function waitForNode(layout: Layout, binaries: Binaries, name: string): Promise<void> {
+  await waitForObject(layout, binaries, '--for=create', `node/${name}`);
 }
 
 /** Resolves when all nodes are Ready, names resolve and pods can be created. */
-export async function controlPlaneReady(layout: Layout, kube: string): Promise<void> {
+export async function controlPlaneReady(layout: Layout, binaries: Binaries): Promise<void> {
   await Promise.all([
     ...hosts.map(({ name }) =>
-      waitForObject(layout, kube, '--for=condition=Ready', `node/${name}`),
+      waitForObject(layout, binaries, '--for=condition=Ready', `node/${name}`),
     ),
-    waitForObject(layout, kube, '--for=create', '--namespace=default', 'serviceaccount/default'),
+    waitForObject(
+      layout,
+      binaries,
+      '--for=create',
+      '--namespace=default',
+      'serviceaccount/default',
+    ),
     runCommand([...inside(controlPlane.namespace), process.execPath, '-e', awaitDns()]),
   ]);
 }
 
-function waitForObject(layout: Layout, kube: string, ...args: readonly string[]): Promise<string> {
+function waitForObject(
+  layout: Layout,
+  binaries: Binaries,
+  ...args: readonly string[]
+): Promise<string> {
   return runCommand([
-    ...kubectl(layout, kube),
+    ...kubectl(layout, binaries),
     'wait',
     `--timeout=${nodesReadyMs / 1000}s`,
     ...args,
@@ -118,9 +130,9 @@ function waitForObject(layout: Layout, kube: string, ...args: readonly string[])
 }
 
 /** Returns the start of a kubectl command, before its own arguments. */
-export function kubectl(layout: Layout, kube: string): readonly string[] {
+export function kubectl(layout: Layout, binaries: Binaries): readonly string[] {
   const config = inState.kubeconfig(layout, 'admin');
-  return [...inside(controlPlane.namespace), kube, 'kubectl', '--kubeconfig', config];
+  return [...inside(controlPlane.namespace), binaries.kubectl, '--kubeconfig', config];
 }
 
 function writeConfiguration(layout: Layout): void {

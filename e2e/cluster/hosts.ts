@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import type { Binaries } from './build.ts';
 import { makeCgroup } from './cgroups.ts';
 import {
   controlPlane,
@@ -41,26 +42,26 @@ export async function startContainerd(layout: Layout, host: HostAddress): Promis
 }
 
 /** The API server must serve, because the kubelet reads its certificate. */
-export function startKubelet(layout: Layout, host: HostAddress, kube: string): void {
+export function startKubelet(layout: Layout, host: HostAddress, { servers }: Binaries): void {
   const folder = inState.host(layout, host);
   writeFileSync(join(folder, 'kubelet.yaml'), kubeletConfiguration(layout, host));
   startServer(layout, `kubelet-${host.name}`, host.namespace, [
-    ...[kube, 'kubelet', '--config', join(folder, 'kubelet.yaml')],
+    ...[join(servers, 'kubelet'), '--config', join(folder, 'kubelet.yaml')],
     ...['--kubeconfig', inState.kubeconfig(layout, host.name)],
     ...['--root-dir', join(folder, 'kubelet'), '--cert-dir', join(folder, 'kubelet-pki')],
     ...['--hostname-override', host.name, '--node-ip', host.address],
     ...['--node-labels', `topology.kubernetes.io/zone=${host.zone}`],
   ]);
-  startProxy(layout, host, kube);
+  startProxy(layout, host, servers);
 }
 
 function startProxy(
   layout: Layout,
   host: { readonly name: string; readonly namespace: string },
-  kube: string,
+  servers: string,
 ): void {
   startServer(layout, `proxy-${host.name}`, host.namespace, [
-    ...[kube, 'kube-proxy', '--kubeconfig', inState.kubeconfig(layout, 'proxy')],
+    ...[join(servers, 'kube-proxy'), '--kubeconfig', inState.kubeconfig(layout, 'proxy')],
     ...['--hostname-override', host.name, '--proxy-mode', 'iptables', '--cluster-cidr', podCidr],
     // A network namespace can't change the conntrack limits of the machine.
     ...['--conntrack-max-per-core', '0', '--conntrack-tcp-timeout-established', '0'],

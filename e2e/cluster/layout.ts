@@ -31,7 +31,6 @@ export const apiServerPort = 6443;
 export const kubeletPort = 10250;
 export const serviceCidr = '10.96.0.0/16';
 export const podCidr = '10.248.0.0/16';
-export const kubernetesVersion = '1.34.4';
 export const pauseImage = 'rdb.dev/pause:1';
 
 /** Three hosts in three zones, so that tests can check the spread over both. */

@@ -55,7 +55,7 @@ async function command([name, ...args]: readonly string[]): Promise<number> {
       return await status();
     case 'kubectl':
       return await runInTerminal(
-        [...kubectl(layout, (await running()).kube), ...args],
+        [...kubectl(layout, await running()), ...args],
         clusterEnvironment(),
       );
     case 'helm':
@@ -112,7 +112,7 @@ async function status(): Promise<number> {
   for (const { from, to } of await cutsInForce()) printLine(`cut ${from} -> ${to}`);
   for (const [image, id] of Object.entries(loadedImages(layout))) printLine(`image ${image} ${id}`);
   await runInTerminal([
-    ...kubectl(layout, binaries.kube),
+    ...kubectl(layout, binaries),
     'get',
     'nodes',
     '-L',

@@ -61,16 +61,16 @@ async function startServers(
   product: Image,
 ): Promise<readonly string[]> {
   const [, loaded] = await Promise.all([
-    startControlPlane(layout, binaries.kube),
+    startControlPlane(layout, binaries),
     startHosts(layout, binaries, product),
   ]);
   // Each kubelet deletes and binds /var/lib/kubelet/device-plugins/kubelet.sock, whatever its root
   // folder is. If two do so at the same time, one of them exits.
   for (const host of hosts) {
-    startKubelet(layout, host, binaries.kube);
-    await waitForNode(layout, binaries.kube, host.name);
+    startKubelet(layout, host, binaries);
+    await waitForNode(layout, binaries, host.name);
   }
-  await controlPlaneReady(layout, binaries.kube);
+  await controlPlaneReady(layout, binaries);
   return loaded;
 }
 

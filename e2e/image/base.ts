@@ -1,7 +1,7 @@
 /** Makes the lower layer: only Node.js and its libraries. There is no shell and no tool. */
 import { copyFileSync, existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { hashOf, once } from '../cluster/build.ts';
+import { hashOf, once } from '../cluster/cache.ts';
 import type { Layout } from '../cluster/layout.ts';
 import { runCommand } from '../cluster/run-command.ts';
 import { digestOf, type Layer, layerOf } from './archive.ts';

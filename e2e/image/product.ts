@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { allocatorSettings } from '@r-db/node/dev/supervised-node.ts';
 import { parse } from 'yaml';
-import { hashOf } from '../cluster/build.ts';
+import { hashOf } from '../cluster/cache.ts';
 import type { Image } from '../cluster/images.ts';
 import type { Layout } from '../cluster/layout.ts';
 import { layerOf, writeArchive } from './archive.ts';

@@ -42,8 +42,8 @@ export function collect(title: string): void {
 }
 
 function kubectlNow(args: readonly string[]): string {
-  const { kube, kubeconfig } = testEnvironment();
-  const words = ['kubectl', '--kubeconfig', kubeconfig, ...args];
-  const ran = spawnSync(kube, words, { timeout: toolMs, maxBuffer: outputBytesMax });
+  const { kubectl, kubeconfig } = testEnvironment();
+  const words = ['--kubeconfig', kubeconfig, ...args];
+  const ran = spawnSync(kubectl, words, { timeout: toolMs, maxBuffer: outputBytesMax });
   return `${ran.stdout}${ran.stderr}`;
 }

@@ -11,7 +11,7 @@ export interface TestEnvironment {
   readonly kind: 'own' | 'existing';
   readonly layout: Layout;
   readonly kubeconfig: string;
-  readonly kube: string;
+  readonly kubectl: string;
   readonly helm: string;
   /** Path of the checker of histories. */
   readonly judge: string;

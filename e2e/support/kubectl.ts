@@ -106,6 +106,6 @@ async function printPods(namespace: string): Promise<void> {
 }
 
 function words(args: readonly string[]): readonly string[] {
-  const { kube, kubeconfig } = testEnvironment();
-  return [kube, 'kubectl', '--kubeconfig', kubeconfig, ...args];
+  const { kubectl: program, kubeconfig } = testEnvironment();
+  return [program, '--kubeconfig', kubeconfig, ...args];
 }

@@ -16,9 +16,9 @@ describe('docs/debugging.md', () => {
   before(() => requireDemo());
 
   it('connects a debugger to a pod', async () => {
-    const { kube, kubeconfig, layout } = testEnvironment();
+    const { kubectl: program, kubeconfig, layout } = testEnvironment();
     const page = readFileSync(join(layout.checkout, 'docs', 'debugging.md'), 'utf8');
-    const kubectl = `exec '${kube}' kubectl --kubeconfig '${kubeconfig}' -n ${demo.namespace}`;
+    const kubectl = `exec '${program}' --kubeconfig '${kubeconfig}' -n ${demo.namespace}`;
     const [signal = '', forward = '', ...others] = [...page.matchAll(/^kubectl (.*)$/gm)].map(
       ([, args]) => `${kubectl} ${args}`,
     );

@@ -25,9 +25,9 @@ describe('the README', function () {
     await requireOperator();
     // Of an earlier run, if its cluster was kept.
     await deleteClusters();
-    const { helm: helmBinary, kube } = testEnvironment();
+    const { helm: helmBinary, kubectl: kubectlBinary } = testEnvironment();
     tools = mkdtempSync(join(tmpdir(), 'rdb-readme-'));
-    makeTool('kubectl', `'${kube}' kubectl`);
+    makeTool('kubectl', `'${kubectlBinary}'`);
     makeTool('helm', `'${helmBinary}'`);
     environment = { ...process.env, PATH: [tools, process.env['PATH']].join(delimiter) };
   });

@@ -127,9 +127,9 @@ function commands(index: number): string {
 
 /** Runs commands as a person would type them, with access to our cluster. */
 function shell(text: string): Promise<string> {
-  const { kube, kubeconfig } = testEnvironment();
+  const { kubectl: program, kubeconfig } = testEnvironment();
   const options = `--kubeconfig '${kubeconfig}' --namespace ${demo.namespace}`;
-  return runCommand(['sh', '-euc', `kubectl() { '${kube}' kubectl ${options} "$@"; }\n${text}`]);
+  return runCommand(['sh', '-euc', `kubectl() { '${program}' ${options} "$@"; }\n${text}`]);
 }
 
 function starts({ metadata, status }: Pod): readonly unknown[] {

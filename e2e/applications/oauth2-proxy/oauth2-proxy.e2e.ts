@@ -4,8 +4,8 @@ import { freePort } from '@r-db/node/dev/free-ports.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../../cluster/run-command.ts';
-import { installConda } from '../support/conda.ts';
 import { type Database, startDatabase } from '../support/database.ts';
+import { installProgram } from '../support/install.ts';
 import { installMs, programMs } from '../support/limits.ts';
 import { Program } from '../support/program.ts';
 import { IdentityProvider } from './identity-provider.ts';
@@ -26,7 +26,7 @@ describe('oauth2-proxy', () => {
   const proxies: Proxy[] = [];
   before(async function () {
     this.timeout(installMs);
-    const program = await installConda('oauth2-proxy', '7.15.1');
+    const program = await installProgram('oauth2-proxy', '7.15.1');
     database = await startDatabase();
     provider = await IdentityProvider.start();
     const address = database.url();

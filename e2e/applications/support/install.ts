@@ -1,6 +1,7 @@
 /** Installs applications into the cache (`~/.cache/r_db/applications`), once for each version. */
 import { join, resolve } from 'node:path';
-import { hashOf, once } from '../../cluster/build.ts';
+import { hashOf, once } from '../../cluster/cache.ts';
+import { installConda } from '../../cluster/conda.ts';
 import { ClusterError } from '../../cluster/errors.ts';
 import { layoutFrom } from '../../cluster/layout.ts';
 import { findTool, requireTools, searchPath } from '../../cluster/requirements.ts';
@@ -22,6 +23,11 @@ export async function installOnce({ name, inputs, install }: Installation): Prom
   const folder = join(cache, 'applications', `${name}-${hashOf(...inputs)}`);
   await once(folder, name, install);
   return folder;
+}
+
+/** Installs one version of a program from conda-forge, and returns its path. */
+export async function installProgram(name: string, version: string): Promise<string> {
+  return join(await installConda(layoutFrom(process.env, checkout), { [name]: version }), name);
 }
 
 /** Returns the path of a tool. Throws an error that names it, and how to install it. */
