@@ -82,6 +82,8 @@ export class RequestExecution implements Parked, Holder {
   #hasAwaitedLeader: boolean;
   /** The last wait was for memory. */
   #waitsForMemory = false;
+  /** The next command waits for a commit, and this attempt has written before it. */
+  #waitsBehindOwnWrite = false;
   /** `Engine.arrivals` of the slot when a command found no elements. */
   #seenArrivals: number | undefined;
 
@@ -131,7 +133,9 @@ export class RequestExecution implements Parked, Holder {
 
   giveUp(): void {
     this.#waits = false;
-    this.#failure ??= this.#waitsForMemory ? 'no-memory' : 'not-executed';
+    // A slow commit must not hide the replies of the commands in it.
+    if (this.#waitsBehindOwnWrite) this.#stopEarly();
+    else this.#failure ??= this.#waitsForMemory ? 'no-memory' : 'not-executed';
     this.#finishIfCommitted();
   }
 
@@ -139,6 +143,7 @@ export class RequestExecution implements Parked, Holder {
   #runPart(): boolean {
     const { context, request } = this.#options;
     const { id } = request;
+    this.#waitsBehindOwnWrite = false;
     // Reads can be for several shards. The engine redirects those that this node doesn't lead.
     if (id === undefined) return this.#execute(undefined);
     const { shard, isDivided } = locateShard(context.engine, request);
@@ -247,6 +252,7 @@ export class RequestExecution implements Parked, Holder {
       case Stop.Park:
         if (reason === ParkReason.Empty) return this.#replyEmpty();
         if (this.#keepsScarceMemory) return this.#stopEarly();
+        this.#waitsBehindOwnWrite = reason === ParkReason.Frozen && this.#hasExecuted;
         if (this.#park(shard, reason)) return true;
         if (reason === ParkReason.Memory) context.parking.awaitRoom(this, shard);
         return false;

@@ -4,12 +4,15 @@ import { describe, it } from 'mocha';
 import { encode, RawClient } from '../../server/testing/raw-client.ts';
 import { serveAny } from '../../server/testing/serve-any.ts';
 
-const commitMs = 400;
 const writes = 60;
+/** With the longer time, each commit outlasts the patience of the command behind it. */
+const cases = [400, 2500].flatMap((commitMs) =>
+  ['its leader', 'another node'].map((name, entry) => ({ commitMs, name, entry })),
+);
 
 describe('a slow pipeline', () => {
-  for (const [entry, name] of ['its leader', 'another node'].entries()) {
-    it(`gets all replies at ${name}, and its first ones early`, async () => {
+  for (const { commitMs, name, entry } of cases) {
+    it(`gets all replies at ${name}, and its first ones early, with commits of ${commitMs} ms`, async () => {
       await using served = await serveAny(2, { shards: 1 });
       await using client = await RawClient.connect(served.ports[entry] ?? 0);
       const commits = served.commits[0] ?? expect.fail('no node');
