@@ -64,8 +64,10 @@ export function timeText(timeMs: number): string {
 
 /** Lists the first names, and how many more there are. */
 export function namesText(names: readonly (string | number)[]): string {
-  const shown = names.slice(0, limits.namesInMessageMax).join(', ');
-  const more = names.length - limits.namesInMessageMax;
+  // Several phases can find the same fault.
+  const distinct = [...new Set(names)];
+  const shown = distinct.slice(0, limits.namesInMessageMax).join(', ');
+  const more = distinct.length - limits.namesInMessageMax;
   return more > 0 ? `${shown} and ${more} more` : shown;
 }
 

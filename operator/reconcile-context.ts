@@ -136,6 +136,8 @@ export interface Findings {
   readonly rejected: string[];
   /** One sentence for each lost Secret whose content only running nodes still have. */
   readonly lostSecrets: string[];
+  /** The Secret of the nodes is unusable, so a hibernation could end the last copy of its content. */
+  needsRunningNodes?: boolean;
   /** One sentence for each user that has no valid password. */
   readonly passwordProblems: string[];
   /** Why the TLS certificate can't be used. Undefined: it is valid, or there is none. */

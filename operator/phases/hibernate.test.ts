@@ -251,6 +251,27 @@ describe('hibernation', () => {
     });
   }
 
+  it('waits while only running nodes have the hash seed', async () => {
+    const { Secret } = resourceTypes;
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    const saved = world.get(Secret, 'demo-peers');
+    for (const secret of world.list(Secret)) world.api.objects.delete(Secret, secret as never);
+    world.restartOperator();
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    expect(pods()).to.have.length(3);
+    expect(canUpdateLeases()).to.equal(true);
+    expect(world.reasonOf('Ready')).to.equal('Blocked');
+    expect(world.condition('Degraded')?.message.match(/is missing/g)).to.have.length(1);
+    const { name, namespace, labels, ownerReferences } = saved.metadata;
+    const metadata = { name, namespace, labels, ownerReferences };
+    await world.tools.api.create(Secret, { ...saved, metadata } as typeof saved);
+    await world.settle();
+    expect(pods()).to.have.length(0);
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+  });
+
   it('waits for the end of a restore, because its Job never runs twice', async () => {
     world.create({ persistence, restoreFrom: { from: { claimName: 'backups' } } });
     await world.settle();

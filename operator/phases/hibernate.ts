@@ -12,6 +12,7 @@ import { annotationOf, type KubernetesObject, keyOf } from '../kubernetes-object
 import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
+import { mayRun } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
@@ -25,11 +26,14 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   // Only the API server shows claims from snapshots. After a hibernation, the cluster could not adopt them.
   if (await adoptVolumes(context)) return true;
   const { cluster, observed, findings, tools } = context;
+  // The volumes are unreadable without its hash seed, and running nodes can have the last copy of that.
+  const secret = await ensurePeerSecret(context);
+  findings.needsRunningNodes =
+    secret === undefined && observed.nodes.some(({ pod }) => mayRun(pod));
+  if (!isHibernating(context)) return false;
   recordStoppedShards(context);
   // No node can report its volume now. If this time counted as a wait, `Reset` would drop the data at the next start.
   tools.history.forgetStates(cluster.metadata.uid);
-  // The volumes are unreadable without its hash seed, and no running node could restore that.
-  const secret = await ensurePeerSecret(context);
   if (secret !== undefined) await describeVolumes(context, secret);
   await updateStoppedVolumes(context);
   const ordinals = observed.nodes.map(({ ordinal }) => ordinal);

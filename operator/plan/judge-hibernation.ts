@@ -10,16 +10,16 @@ import { isTerminating } from './pod-health.ts';
 
 /**
  * True if the pods should stop, or have stopped. Pods without a volume would lose their data, so the
- * operator first replaces them. It also waits for a restore, because that never runs twice, and for new
- * volumes in the place of deleted ones.
+ * operator first replaces them. It also waits for a restore, because that never runs twice, for a lost
+ * Secret, and for new volumes in the place of deleted ones.
  */
 export function isHibernating(context: Context): boolean {
-  const { cluster, observed, resolved } = context;
+  const { cluster, observed, resolved, findings } = context;
   if (cluster.spec.hibernate !== true || resolved.persistence === undefined) return false;
   if (hasPodsWithoutSet(context) || awaitsFirstData(context)) return false;
   const isStopped = observed.statefulSet?.spec?.['replicas'] === 0;
   if (!isStopped && (cluster.spec.paused || resolved.problems.length > 0)) return false;
-  if (!isStopped && isRestoreDue(context)) return false;
+  if (!isStopped && (isRestoreDue(context) || findings.needsRunningNodes)) return false;
   if (!isStopped && observed.nodes.some((node) => hasDeletedClaim(observed, node))) return false;
   return observed.nodes.every(({ pod }) => pod === undefined || usesVolume(pod.spec));
 }
