@@ -220,13 +220,17 @@ describe('the volumes of a deleted cluster', () => {
     expectContinued(2);
   });
 
-  it('keep their Secret if the Secret of the peers gets another hash seed', async () => {
+  it('keep their Secret and their pods if the Secret of the peers gets another hash seed', async () => {
     await start();
+    const podUids = () => world.list(resourceTypes.Pod).map(({ metadata }) => metadata.uid);
+    const running = podUids();
     const { data } = world.get(Secret, 'demo-volumes');
     const other = { [hashSeedEntry]: Buffer.from('ab'.repeat(8)).toString('base64') };
     world.edit(Secret, 'demo-peers', (one) => ({ ...one, data: { ...one.data, ...other } }));
     world.restartOperator();
+    world.editSpec({ terminationGracePeriodSeconds: 77 });
     await world.settle();
+    expect(podUids()).to.deep.equal(running);
     expect(world.get(Secret, 'demo-volumes').data).to.deep.equal(data);
     expect(world.reasonOf('Degraded')).to.equal('SecretLost');
     const first = { [hashSeedEntry]: data?.[hashSeedEntry] };

@@ -4,6 +4,7 @@ import { certificateSecretOf, mountedCertificateSecret } from '../specs/certific
 
 /** Returns what must be true before the operator deletes a pod. Undefined: the Secrets are valid. */
 export function awaitedSecretsText({ cluster, findings }: Context): string | undefined {
+  if (findings.lostSecrets.length > 0) return 'the Secret of the nodes is repaired';
   if (findings.passwordProblems.length > 0) return 'all users have valid passwords';
   if (findings.lostCertificateSecret !== undefined) {
     return (
