@@ -7,7 +7,13 @@ import type { BatchRequest, BatchResponse } from '@r-db/proto/generated/rdb/v1/k
 import type { Sessions } from '@r-db/proto/write-sessions.ts';
 import { buildBatchRequest } from './batch-request.ts';
 import type { Attempt, Job } from './job.ts';
-import { batchBytesMax, batchesPerNodeMax, batchOperationsMax, seedTimeoutMs } from './limits.ts';
+import {
+  attemptMsMin,
+  batchBytesMax,
+  batchesPerNodeMax,
+  batchOperationsMax,
+  seedTimeoutMs,
+} from './limits.ts';
 import type { NodeChannel } from './node-channel.ts';
 import { errorFromCall, errorFromOperation, isOutcomeUnknown, RdbError } from './rdb-error.ts';
 
@@ -17,6 +23,8 @@ export interface BatcherOptions {
   readonly sessions: () => Sessions | undefined;
   /** Returns the bytes of keys and values of all operations of the client that have no answer yet. */
   readonly pendingBytes: () => number;
+  /** Called after each `attemptMsMin` without an answer, for a call that has much more time. */
+  readonly onSlowCall: () => void;
   /** Called when an attempt fails that is the newest of its job. */
   readonly onFailure: (attempt: Attempt, error: RdbError) => void;
 }
@@ -88,12 +96,16 @@ export class Batcher {
   }
 
   #callBatch(request: BatchRequest, jobs: readonly Job[]): Promise<BatchResponse> {
-    const { keyValue } = this.#options.channel;
-    const bytes = this.#options.pendingBytes();
-    const deadline = Date.now() + Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs(bytes)));
+    const { channel, pendingBytes, onSlowCall } = this.#options;
+    const { keyValue } = channel;
+    const bytes = pendingBytes();
+    const timeoutMs = Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs(bytes)));
+    const deadline = Date.now() + timeoutMs;
+    const slow = timeoutMs > 2 * attemptMsMin ? setInterval(onSlowCall, attemptMsMin) : undefined;
     let hasAnswerBegun = false;
     return new Promise((resolve, reject) => {
       const call = keyValue.batch(request, new Metadata(), { deadline }, (error, response) => {
+        clearInterval(slow);
         if (hasAnswerBegun && error?.code === status.DEADLINE_EXCEEDED) {
           for (const job of jobs) job.hasSlowAnswer = true;
         }

@@ -99,6 +99,19 @@ describe('writes with request IDs', () => {
     expect(await done).to.equal(1n);
   });
 
+  it('find it in time although their many bytes lengthen each attempt', async () => {
+    const { cluster, client } = await start({ timeoutMs: 8_000 });
+    const [source] = cluster.nodes.filter((node) => node.openTopologies() > 0);
+    const key = ['a', 'b', 'c', 'd', 'e', 'f'].find((one) => cluster.leaderOf(one) === source);
+    if (source === undefined || key === undefined) throw new Error('no key on that node');
+    source.hold = new Promise(() => {});
+    source.silent = true;
+    const value = 'v'.repeat(100_000);
+    const done = Array.from({ length: 80 }, (_, index) => client.set(`{${key}}${index}`, value));
+    cluster.lead(shardOf(key), (cluster.nodes.indexOf(source) + 1) % 3);
+    await Promise.all(done);
+  });
+
   it('keep their numbers when they are sent again in another batch', async () => {
     const { cluster, client } = await start();
     const node = cluster.leaderOf('n');

@@ -341,6 +341,8 @@ export class Router {
       channel,
       pendingBytes: () => this.#bytes,
       sessions: () => (this.topologyFollower.current?.retriesOnce ? this.#sessions : undefined),
+      // The node can hang, and the topology stream with it.
+      onSlowCall: () => this.topologyFollower.replaceSilentStream(),
       onFailure: (attempt, error) =>
         this.#onFailure(attempt, this.#explainUnreachableLeader(address, error)),
     });
