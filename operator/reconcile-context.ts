@@ -136,7 +136,7 @@ export interface Findings {
   readonly rejected: string[];
   /** One sentence for each lost Secret whose content only running nodes still have. */
   readonly lostSecrets: string[];
-  /** The Secret of the nodes is unusable, so a hibernation could end the last copy of its content. */
+  /** The Secret of the nodes is unusable, so they could not start again after a hibernation. */
   needsRunningNodes?: boolean;
   /** One sentence for each user that has no valid password. */
   readonly passwordProblems: string[];

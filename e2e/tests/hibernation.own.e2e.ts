@@ -8,6 +8,8 @@ import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { readObject } from '../support/api-server.ts';
 import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
+import { readCommands, runShell } from '../support/documented-commands.ts';
+import { testEnvironment } from '../support/environment.ts';
 import {
   apply,
   type Condition,
@@ -121,12 +123,9 @@ describe('a cluster with volumes', function volumes() {
     await expectAll('second');
   });
 
-  it('is deleted, and a new one continues with its volumes', async () => {
-    const retained = { ...persistence, whenDeleted: 'Retain' };
-    await patch({ persistence: retained });
-    await ready();
-    await writeAll('third');
-    await kubectl('delete', 'rdb', name, '-n', namespace);
+  const retained = { ...persistence, whenDeleted: 'Retain' };
+
+  async function adoptVolumes(): Promise<void> {
     const object = demoObject();
     const spec = { ...object.spec, persistence: retained };
     await apply({ ...object, metadata: { name, namespace }, spec });
@@ -139,8 +138,27 @@ describe('a cluster with volumes', function volumes() {
     });
     await kubectl(...(command ?? '').split(' '));
     await ready();
+  }
+
+  it('is deleted, and a new one continues with its volumes', async () => {
+    await patch({ persistence: retained });
+    await ready();
+    await writeAll('third');
+    await kubectl('delete', 'rdb', name, '-n', namespace);
+    await adoptVolumes();
     await expectAll('third');
     await writeAll('fourth');
+    await expectAll('fourth');
+  });
+
+  it('continues with its volumes after the loss of all Secrets, as the docs describe', async () => {
+    await kubectl('delete', 'rdb', name, '-n', namespace);
+    await kubectl('delete', 'secret', '--all', '-n', namespace);
+    const heading = 'If the Secret of the volumes is lost';
+    const [commands = 'false'] = readCommands({ page: 'persistence.md', heading });
+    const image = `image=${testEnvironment().image}\n`;
+    await runShell(image + commands.replaceAll('demo', name), stored);
+    await adoptVolumes();
     await expectAll('fourth');
   });
 });

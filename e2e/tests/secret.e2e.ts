@@ -2,13 +2,11 @@
  * Checks which pods can read the Secret of a cluster, and how it is restored after somebody
  * deletes it.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
-import { runCommand, waitUntil } from '../cluster/run-command.ts';
+import { waitUntil } from '../cluster/run-command.ts';
 import { demo, nodePods, requireDemo } from '../support/demo.ts';
-import { testEnvironment } from '../support/environment.ts';
+import { readCommands, runShell } from '../support/documented-commands.ts';
 import { getJson, kubectl, tryKubectl, wait } from '../support/kubectl.ts';
 import { operatorLabels, operatorNamespace, operatorPods } from '../support/operator.ts';
 import type { Pod } from '../support/pods.ts';
@@ -118,18 +116,13 @@ describe('the Secret of a cluster', function () {
 
 /** Returns the nth block of commands in the section of the docs. */
 function commands(index: number): string {
-  const { checkout } = testEnvironment().layout;
-  const page = readFileSync(join(checkout, 'docs', 'operations.md'), 'utf8');
-  const [, section = ''] = page.split('## The Secret of a cluster\n');
-  const blocks = [...section.matchAll(/```sh\n([\s\S]*?)```/g)];
-  return blocks[index]?.[1] ?? 'false';
+  return (
+    readCommands({ page: 'operations.md', heading: 'The Secret of a cluster' })[index] ?? 'false'
+  );
 }
 
-/** Runs commands as a person would type them, with access to our cluster. */
 function shell(text: string): Promise<string> {
-  const { kubectl: program, kubeconfig } = testEnvironment();
-  const options = `--kubeconfig '${kubeconfig}' --namespace ${demo.namespace}`;
-  return runCommand(['sh', '-euc', `kubectl() { '${program}' ${options} "$@"; }\n${text}`]);
+  return runShell(text, demo);
 }
 
 function starts({ metadata, status }: Pod): readonly unknown[] {

@@ -12,7 +12,7 @@ import { FakeDisk } from './testing/fake-disk.ts';
 async function openWithShortFiles(disk: FakeDisk) {
   const scheduler = new ManualScheduler();
   const volume = new NodeVolume({
-    ...{ folder: 'data', owner: { node: 'demo-0', hashSeedCheck: 'ab' }, disk },
+    ...{ folder: 'data', owner: { node: 'demo-0', hashSeed: 'ab' }, disk },
     ...{ scheduler, syncsAlways: true },
     lock: async () => ({ [Symbol.dispose]: () => {} }),
     onWarning: (message) => expect.fail(message),

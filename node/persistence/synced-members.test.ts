@@ -50,7 +50,7 @@ describe('the volume of a member', () => {
     const startNode = async (ordinal: number) => {
       const volume = new NodeVolume({
         ...{ folder: 'data', disk: disks[ordinal] as FakeDisk, scheduler: realScheduler },
-        owner: { node: `demo-${ordinal}`, hashSeedCheck: '7' },
+        owner: { node: `demo-${ordinal}`, hashSeed: '7' },
         lock: async () => ({ [Symbol.dispose]: () => {} }),
         onWarning: (message) => expect.fail(message),
         onFailure: ({ message }) => expect.fail(message),

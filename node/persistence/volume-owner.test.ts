@@ -4,7 +4,7 @@ import { FakeDisk } from './testing/fake-disk.ts';
 import { openVolume } from './testing/open-volume.ts';
 import { checkOwner } from './volume-owner.ts';
 
-const owner = { node: 'demo-0', hashSeedCheck: 'ab' };
+const owner = { node: 'demo-0', hashSeed: '0123456789abcdef' };
 
 /** Changes `owner.json` of a new volume, and returns the reason why a node refuses it. */
 async function refusalAfter(change: (text: string) => string): Promise<string> {
@@ -22,10 +22,17 @@ async function refusalAfter(change: (text: string) => string): Promise<string> {
 
 describe('the owner of a volume', () => {
   it('must be this node of this cluster', async () => {
-    const refusal = await refusalAfter((text) => text.replace('"ab"', '"other"'));
-    expect(refusal).to.contain('its hashSeedCheck is other, not ab. Choose another folder');
+    const refusal = await refusalAfter((text) => text.replace(/(?<=Check":")\w+/, 'other'));
+    expect(refusal).to.match(/its hashSeedCheck is other, not \w{16}. Choose another folder/);
+    expect(refusal).not.to.contain(owner.hashSeed);
     const ofNeighbour = await refusalAfter((text) => text.replace('demo-0', 'demo-1'));
     expect(ofNeighbour).to.contain('its node is demo-1, not demo-0');
+  });
+
+  it('has the hash seed, so that the volume stays readable without any Secret', async () => {
+    const disk = new FakeDisk();
+    await checkOwner(disk, 'data', owner);
+    expect(JSON.parse(String(disk.files.get('data/owner.json')?.bytes))).to.include(owner);
   });
 
   it('survives a power failure, also if the first process ended before its sync', async () => {
@@ -45,7 +52,7 @@ describe('the owner of a volume', () => {
     for (const field of ['format', 'node', 'hashSeedCheck']) {
       const disk = new FakeDisk();
       await disk.create('data/log/first');
-      const text = JSON.stringify({ format: 1, ...owner }).replace(field, 'noise');
+      const text = JSON.stringify({ format: 1, hashSeedCheck: 'ab', ...owner }).replace(field, 'x');
       await (await disk.create('data/owner.json')).write(Buffer.from(text), 0);
       const refusal = await checkOwner(disk, 'data', owner).catch(String);
       expect(refusal, field).to.contain('data/owner.json is damaged');

@@ -10,10 +10,10 @@ import { isLogFileName } from './log-reader.ts';
 export interface VolumeOwner {
   readonly node: string;
   /**
-   * A value that is the same only for the same hash seed, on which the stored data depends. Each cluster
+   * The stored data depends on it, so the volume keeps a copy for a person who has lost the Secrets. Each cluster
    * has a random seed, unless it continues with the volumes of a deleted one.
    */
-  readonly hashSeedCheck: string;
+  readonly hashSeed: string;
 }
 
 const format = 1;
@@ -21,8 +21,8 @@ const ownerFile = 'owner.json';
 /** Names that a node creates before its owner file, and those of file systems and storage systems. */
 const expectedName = /^(?:lock$|log$|lost\+found$|[.#@$])/;
 
-export function volumeOwnerOf({ node }: Pick<VolumeOwner, 'node'>, hashSeed: string): VolumeOwner {
-  // Equal seeds have equal hashes, and nobody can compute the seed from the hash.
+/** Returns the fields that must match. Errors show them, so they contain only a hash of the seed. */
+function identifyOwner({ node, hashSeed }: VolumeOwner): Record<string, string> {
   const hash = createHash('sha256').update(hashSeed.toLowerCase()).digest('hex');
   return { node, hashSeedCheck: hash.slice(0, 16) };
 }
@@ -46,7 +46,7 @@ export async function refuseForeignFiles(disk: Disk, folder: string): Promise<vo
 
 /** Marks a new volume with its owner. Throws VolumeError if it belongs to another one. */
 export async function checkOwner(disk: Disk, folder: string, owner: VolumeOwner): Promise<void> {
-  const expected = { format, ...owner };
+  const expected = { format, ...identifyOwner(owner), hashSeed: owner.hashSeed };
   const path = join(folder, ownerFile);
   const file = await disk.create(path);
   try {
@@ -76,7 +76,7 @@ function requireOwner(
       `a newer build of r_db has written ${folder}, in format ${found.format}. Nothing was changed: start that build again, or a later one`,
     );
   }
-  for (const [name, value] of Object.entries(owner)) {
+  for (const [name, value] of Object.entries(identifyOwner(owner))) {
     if (found[name] === value) continue;
     throw new VolumeError(
       `${folder} belongs to another cluster or node: its ${name} is ${found[name]}, not ${value}. Choose another folder`,

@@ -1,7 +1,6 @@
 /** Connects the volume of a node to the real disk, to the log and to the metrics. */
 import { realDisk } from '../persistence/disk.ts';
 import { NodeVolume, type NodeVolumeOptions } from '../persistence/node-volume.ts';
-import { volumeOwnerOf } from '../persistence/volume-owner.ts';
 import type { Logger } from '../runtime/log.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import type { ThreadStart } from './thread-messages.ts';
@@ -20,7 +19,7 @@ export function makeVolume(
   if (folder === undefined) return undefined;
   return new NodeVolume({
     ...{ ...tools, folder, disk: realDisk, syncsAlways: dataSync === 'Always' },
-    owner: volumeOwnerOf(identity, settings.hashSeed),
+    owner: { node: identity.node, hashSeed: settings.hashSeed },
     // Most nodes have no volume and don't need SQLite.
     lock: async (path) => (await import('../persistence/volume-lock.ts')).lockFolder(path),
     onWarning: (message) => log.error({}, message),

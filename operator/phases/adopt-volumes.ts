@@ -86,7 +86,7 @@ function findObstacle(
     [undefined, stored?.uid].includes(annotationOf(claim, annotations.clusterId)) ||
     annotationOf(claim, annotations.adoptedFrom) === stored?.uid;
   if (stored === undefined || !foreign.every(isOfStored)) {
-    return `No cluster can use it, because Secret ${objectNames(name).volumeSecret} does not describe these volumes`;
+    return `Secret ${objectNames(name).volumeSecret} does not describe these volumes. To use them, create it as docs/persistence.md describes`;
   }
   if (stored.hasSplits) return 'No cluster can use it, because its shards were split';
   if (stored.shards !== cluster.spec.shards) {

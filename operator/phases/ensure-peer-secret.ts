@@ -98,7 +98,7 @@ async function newPeerSecret(context: Context, name: string): Promise<PeerSecret
     const { volumeSecret } = objectNames(cluster.metadata.name);
     return (
       `Secret ${name} is missing, and Secret ${volumeSecret} has no copy of its hash seed, which the volumes need. ` +
-      'Restore one of them. Or delete the PersistentVolumeClaims of the cluster, and lose their data'
+      'Restore one of them, or read the seed from a volume as docs/persistence.md describes'
     );
   }
   const hashSeed = oldSeed ?? tools.randomHex(8);

@@ -26,7 +26,7 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   // Only the API server shows claims from snapshots. After a hibernation, the cluster could not adopt them.
   if (await adoptVolumes(context)) return true;
   const { cluster, observed, findings, tools } = context;
-  // The volumes are unreadable without its hash seed, and running nodes can have the last copy of that.
+  // No node can start without this Secret, and a person can restore it most easily from a running one.
   const secret = await ensurePeerSecret(context);
   findings.needsRunningNodes =
     secret === undefined && observed.nodes.some(({ pod }) => mayRun(pod));

@@ -8,7 +8,7 @@ import type { CopySource } from '../../replication/replica-volume.ts';
 import { NodeVolume } from '../node-volume.ts';
 import type { FakeDisk } from './fake-disk.ts';
 
-const owner = { node: 'demo-0', hashSeedCheck: 'ab' };
+const owner = { node: 'demo-0', hashSeed: 'ab' };
 export const firstName = { incarnation: incarnation('demo-0/a'), generation: generation(1) };
 
 export interface Opened {
