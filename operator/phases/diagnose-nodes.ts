@@ -65,18 +65,24 @@ function missingNodes(context: Context): ObservedNode[] {
   });
 }
 
+const heldText = 'the operator starts none while the spec is paused or invalid';
+
 async function explainMissingPods(
-  { observed, cluster, tools, findings, nowMs }: Context,
+  { observed, cluster, resolved, tools, findings, nowMs }: Context,
   missing: readonly ObservedNode[],
 ): Promise<void> {
   const { namespace, name } = keyOf(observed.statefulSet ?? cluster);
   const warnings = await tools.listWarnings({ kind: 'StatefulSet', namespace, name });
   const recent = warnings.filter(({ lastMs }) => nowMs - lastMs < limits.warningAgeMaxMs);
+  const isHeld = cluster.spec.paused || resolved.problems.length > 0;
+  const replicas = Number(observed.statefulSet?.spec?.['replicas']);
   for (const node of missing) {
     // The controller may not try to create other pods after the first refusal.
     const own = recent.find(({ message }) => message.includes(`Pod ${node.name} `));
     const warning = own ?? recent[0];
-    const reason = warning === undefined ? 'its StatefulSet gives no reason' : refusalText(warning);
+    const refusal =
+      warning === undefined ? 'its StatefulSet gives no reason' : refusalText(warning);
+    const reason = isHeld && node.ordinal >= replicas ? heldText : refusal;
     findings.nodeFaults.set(node.name, { reason: 'PodsNotCreated', text: `no pod: ${reason}` });
   }
   requestRecheck(findings, limits.podRetryMs);

@@ -46,6 +46,18 @@ describe('hibernation', () => {
     ['paused', { paused: true }],
     ['invalid', { resources: { limits: { memory: '1Mi' } } }],
   ] as const) {
+    it(`names the spec as the reason if the pods of a ${state} cluster don't start again`, async () => {
+      world.create({ replicationFactor: 3, persistence });
+      await world.settle();
+      world.editSpec({ hibernate: true });
+      await world.settle();
+      world.editSpec({ ...change, hibernate: false });
+      await world.settle();
+      world.offsetMs += limits.podMissingMs;
+      await world.settle();
+      expect(world.condition('Degraded')?.message).to.contain('spec is paused or invalid');
+    });
+
     it(`is not reported while the pods of a ${state} cluster continue`, async () => {
       world.create({ replicationFactor: 3, persistence });
       await world.settle();
