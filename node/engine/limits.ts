@@ -137,6 +137,8 @@ export const engineLimits = {
   pageBytesMax: 16_777_216,
   /** A longer page can have so many elements that searches in it count as work (collections/crowded-pages.ts). */
   crowdedPageBytes: 4096,
+  /** One walk through a page with a table of items takes about as long as this number of searches. */
+  walkSearches: 8,
   /**
    * Elements of such pages that the searches of one command pass, in up to 100 ms. Smaller: HTTL with 500 fields
    * fails while a client copies a hash with a million fields.

@@ -1,10 +1,9 @@
 /** Changes of the member pages of a large sorted set. Each page changes only once, however many of its members are concerned. */
-import { CROWDED_PAGE_BYTES } from '../generated/constants';
+import { CROWDED_PAGE_BYTES, WALK_SEARCHES } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { copyBytes } from '../memory/bytes';
 import { dropBlob, makeBuffer } from '../twin/record';
 import { Target } from './collection-access';
-import { WALK_SEARCHES } from './crowded-pages';
 import { pageOfItem, selectPage } from './hash-pages';
 import { addEntry, entryAt, findEntry, freeTable, makeTable } from './item-table';
 import { freeLeafBuffer, leafBuffer, OrderTree } from './order-tree';

@@ -2,7 +2,7 @@
  * Changes of several elements by one command: fields get values, members are added, or elements are removed. The
  * elements are the entries of a table. In a large collection, each page changes only once.
  */
-import { COLLECTION_BYTES_MAX } from '../generated/constants';
+import { COLLECTION_BYTES_MAX, WALK_SEARCHES } from '../generated/constants';
 import { Thread } from '../arena-layout';
 import { failOutOfMemory, PROCEED } from '../commands/command-access';
 import { argumentAt, argumentLength } from '../commands/names';
@@ -12,7 +12,6 @@ import { Shard } from '../twin/shard';
 import { rollbackEntries } from '../twin/twin';
 import { findElements } from './change-elements';
 import { buildPage, failLongCollection, storePage, Target } from './collection-access';
-import { WALK_SEARCHES } from './crowded-pages';
 import { hasGone, plainValue, removeGone, storeChangedHead, writeFieldExpiry } from './field-expiry';
 import { fieldOptionsOf, keepsExpiry } from './field-options';
 import { selectPage, storeGained } from './hash-pages';

@@ -10,9 +10,6 @@ import { Target } from './collection-access';
 import { selectPageOf } from './hash-pages';
 import { countElements, findElement } from './page';
 
-/** One walk with a table of items takes about as long as this number of searches. */
-export const WALK_SEARCHES: u32 = 8;
-
 /** Selects the page of an item, and returns its element there, or 0. The caller must check `hasPassedTooMany` afterwards. */
 export function searchPageOf(thread: Thread, target: Target, width: u32, item: usize, bytes: u32): usize {
   selectPageOf(target, item, bytes);
