@@ -19,6 +19,7 @@ import { adoptVolumes } from './adopt-volumes.ts';
 import { describeVolumes } from './describe-volumes.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { updateStoppedVolumes } from './manage-volumes.ts';
+import { restartVolumeWaits } from './recover-shards.ts';
 
 /** Returns false if the cluster should not stop, or not yet. */
 export async function hibernate(context: Context, view: View): Promise<boolean> {
@@ -32,8 +33,7 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
     secret === undefined && observed.nodes.some(({ pod }) => mayRun(pod));
   if (!isHibernating(context)) return false;
   recordStoppedShards(context);
-  // No node can report its volume now. If this time counted as a wait, `Reset` would drop the data at the next start.
-  tools.history.forgetStates(cluster.metadata.uid);
+  restartVolumeWaits(context);
   if (secret !== undefined) await describeVolumes(context, secret);
   await updateStoppedVolumes(context);
   const ordinals = observed.nodes.map(({ ordinal }) => ordinal);

@@ -128,11 +128,13 @@ describe('shards with stored copies', () => {
     world.editSpec({ resources: { limits: { memory: '1Mi' } } });
     for (const node of nodes) world.kubernetes.breakPod(node);
     for (const node of nodes) world.kubernetes.deletePod(node);
-    await world.settle();
+    await failPower(['demo-0']);
     world.offsetMs += 2 * limits.volumesMs;
     await world.settle();
     expect(world.condition('Degraded')?.message).to.include('Reset applies again');
     world.editSpec({ resources });
+    await world.settle();
+    expect(generations()).to.deep.equal([1, 1, 1, 1, 1, 1]);
     await failPower(nodes);
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
   });
@@ -231,6 +233,8 @@ describe('shards with stored copies', () => {
       await failPower([]);
       world.offsetMs += 2 * limits.copiesMs;
       await failPower(['demo-0', 'demo-1']);
+      world.offsetMs += limits.copiesMs;
+      await world.settle();
       expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
       expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
     });

@@ -48,6 +48,7 @@ export async function recoverShards(context: Context): Promise<void> {
     const answer = node.pod && (await fetchReplicasOf(context, node));
     if (answer !== undefined) answers.push(answer);
   });
+  if (answers.length === 0) restartVolumeWaits(context);
   const reading = findReadingNodes(context, answers);
   const reports = { answers, reading, unchangedMs: measureReports(context, answers) };
   const recovered: Recovered[] = [];
@@ -81,6 +82,14 @@ export async function recoverShards(context: Context): Promise<void> {
     requestRecheck(findings, recovery.kind === 'wait' ? limits.copiesAgainMs : undefined);
   });
   await reportRecoveries(context, recovered);
+}
+
+/**
+ * Call this while no node answers. Then the volumes are probably intact, and an empty shard would serve nobody.
+ * If this time counted as a wait, `Reset` would drop the data before the nodes can report it.
+ */
+export function restartVolumeWaits({ tools, cluster }: Context): void {
+  tools.history.forgetStates(cluster.metadata.uid);
 }
 
 /** True if nodes have volumes. They can still have some that the spec no longer wants. */

@@ -28,7 +28,7 @@ import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
 import { usesVolume } from '../specs/volumes.ts';
-import { storesCopies } from './recover-shards.ts';
+import { restartVolumeWaits, storesCopies } from './recover-shards.ts';
 
 export async function recreateLeases(context: Context): Promise<void> {
   const { findings, observed } = context;
@@ -42,6 +42,7 @@ export async function recreateLeases(context: Context): Promise<void> {
     if (!asked.has(node.name) && !mayKnow) return;
     answers.set(node.name, await fetchReplicasOf(context, node));
   });
+  if (isStored && answers.values().every((one) => one === undefined)) restartVolumeWaits(context);
   const plan = wantedPlacement(context).assignments;
   // A new node must know all later shards before it creates a copy (rule: range-from-old-leases).
   const hasSplits = observed.splits.length > 0;
