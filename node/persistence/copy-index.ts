@@ -4,6 +4,7 @@
  */
 
 import type { StoredName } from '../replication/core/stored-copy.ts';
+import { limits } from './limits.ts';
 import { duplicateOffset, type FrameHeader, headerBytes } from './log-frame.ts';
 
 export interface StoredCopy {
@@ -26,6 +27,8 @@ interface Extent extends StoredCopy {
   names: readonly StoredName[];
   /** Length of the parts from the engine. For a moved copy: of all its frames. */
   cutBytes: number;
+  /** The memory that a load of its entries writes, as far as this process has stored or loaded them. */
+  replayBytes: number;
 }
 
 interface ShardCopies {
@@ -55,7 +58,10 @@ export class CopyIndex {
     switch (kind) {
       case 'begin':
       case 'rewrite':
-        copies.begun = { names, from: position, cutBytes: 0, isRewrite: kind === 'rewrite' };
+        copies.begun = {
+          ...{ names, from: position, cutBytes: 0, replayBytes: 0 },
+          isRewrite: kind === 'rewrite',
+        };
         break;
       case 'entry':
         if (begun?.isRewrite !== false) noteEntry(complete, header);
@@ -119,6 +125,22 @@ export class CopyIndex {
       if (oldest === undefined || one[1].from < oldest[1].from) oldest = one;
     }
     return oldest?.[0];
+  }
+
+  /** Adds the cost of entries that were just stored or loaded. */
+  countReplay(shard: number, bytes: number): void {
+    const { complete, begun } = this.#copiesOf(shard);
+    if (complete !== undefined && begun?.isRewrite !== false) complete.replayBytes += bytes;
+    if (begun !== undefined) begun.replayBytes += bytes;
+  }
+
+  /** The shards whose entries would take much longer to load than a new copy. */
+  get slowShards(): number[] {
+    const isSlow = ({ replayBytes, cutBytes }: Extent): boolean =>
+      replayBytes > Math.max(limits.compactReplayBytesMin, cutBytes * limits.compactReplayTimes);
+    return [...this.#shards].flatMap(([shard, { complete }]) =>
+      complete !== undefined && isSlow(complete) ? [shard] : [],
+    );
   }
 
   /** The approximate length of the log if all copies were stored again. */

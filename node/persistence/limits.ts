@@ -58,6 +58,13 @@ export const limits = {
   compactBytesMin: 256 * 2 ** 20,
   /** The log is compacted when it is so many times as long as all copies together. */
   compactGrowth: 2,
+  /**
+   * A copy is also stored again if a load of its entries would write this much memory, which takes about 3 s. Less:
+   * changes of a long value cause more writes to the disk.
+   */
+  compactReplayBytesMin: 8 * 2 ** 30,
+  /** A large copy waits for this multiple of its length, because its own load takes longer. */
+  compactReplayTimes: 128,
   /** After each part of a copy, a compaction waits for this multiple of the time that it took. */
   compactIdleTimes: 3,
   /** It waits less while the log grows, and not at all when the log is longer by this share. */

@@ -18,6 +18,7 @@ export interface CopyLoadOptions {
   readonly follows: boolean;
   /** Waits a short time, because the engine is busy. */
   readonly pause: () => Promise<void>;
+  readonly onApplied: (entries: readonly LogEntry[]) => void;
 }
 
 export class CopyLoad {
@@ -126,12 +127,13 @@ export class CopyLoad {
   }
 
   async #applyTo(sequence: number): Promise<void> {
-    const { into, pause } = this.#options;
+    const { into, pause, onApplied } = this.#options;
     const applied = this.#applied ?? 0;
     const count = Math.min(Math.max(sequence - applied, 0), this.#pending.length);
     if (count === 0) return;
     const entries = this.#pending.splice(0, count);
     while (!into.apply(entries)) await pause();
+    onApplied(entries);
     this.#appliedEpoch = entries.at(-1)?.epoch;
     this.#applied = applied + count;
   }

@@ -37,7 +37,7 @@ export class LogCompaction {
     try {
       for (let bytes = logBytes; index.oldest !== undefined; ) {
         const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
-        if (excess <= 0) return;
+        if (excess <= 0) return await this.#rewriteSlowCopy();
         // Otherwise fast writes could fill the disk, and then nothing could be stored again.
         const hurry = Math.min(excess / limits.compactExcessMax, 1);
         const shard = index.oldest;
@@ -50,6 +50,13 @@ export class LogCompaction {
       }
     } finally {
       this.#isRunning = false;
+    }
+  }
+
+  /** A short log can take hours to load, because each patch copies its whole value. One copy is enough for a call. */
+  async #rewriteSlowCopy(): Promise<void> {
+    for (const shard of this.#options.index.slowShards) {
+      if (await this.#rewrite(shard, limits.compactIdleTimes)) return;
     }
   }
 

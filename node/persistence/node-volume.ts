@@ -67,6 +67,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   readonly #options: NodeVolumeOptions;
   readonly #folder: string;
   readonly #index = new CopyIndex();
+  #source: CopySource | undefined;
   #writer: LogWriter | undefined;
   #compaction: LogCompaction | undefined;
   /** The positions at which the files of the log begin. */
@@ -92,6 +93,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   async open(source: CopySource): Promise<ReadonlyMap<number, readonly StoredName[]>> {
     const { folder, owner, disk, lock, scheduler, onWarning, onFailure } = this.#options;
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
+    this.#source = source;
     await refuseForeignFiles(disk, folder);
     this.#lock = await lock(folder);
     const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
@@ -177,12 +179,14 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     this.#append(fields, encodeNames(names), { names });
   }
 
-  storeEntry(
-    shard: number,
-    { epoch, sequence, content, checksum }: LogEntry,
-    applied: number,
-  ): void {
+  storeEntry(shard: number, entry: LogEntry, applied: number): void {
+    const { epoch, sequence, content, checksum } = entry;
     this.#append({ kind: 'entry', shard, epoch, sequence, applied }, content, { checksum });
+    this.#countReplay(shard, [entry]);
+  }
+
+  #countReplay(shard: number, entries: readonly LogEntry[]): void {
+    this.#index.countReplay(shard, this.#source?.costOf?.(entries) ?? 0);
   }
 
   storeCut(shard: number, cut: Uint8Array, applied: number): void {
@@ -212,7 +216,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     }
     const { scheduler } = this.#options;
     const pause = () => new Promise<void>((resolve) => scheduler.after(limits.busyMs, resolve));
-    const load = new CopyLoad({ shard, from: copy.from, into, follows, pause });
+    const onApplied = (entries: readonly LogEntry[]) => this.#countReplay(shard, entries);
+    const load = new CopyLoad({ shard, from: copy.from, into, follows, pause, onApplied });
     return new Promise((resolve, reject) => {
       this.#loads.push({ copy, load, resolve, reject });
       // The Leases of all shards arrive together. So one pass through the log loads all copies.

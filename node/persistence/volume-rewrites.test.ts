@@ -39,6 +39,42 @@ describe('NodeVolume with a shard that it can store again', () => {
     const texts = await loadShard(await openVolume(disk));
     expect(texts).to.deep.equal(shard.history.slice(-3));
   });
+
+  for (const restarts of [false, true]) {
+    it(`stores a copy again if its short entries take long to load${restarts ? ', also across restarts' : ''}`, async () => {
+      const disk = new FakeDisk();
+      const gibibyte = 2 ** 30;
+      let shard = new TextShard([], 1);
+      const source = { rewritePart: () => shard.rewritePart(), costOf: () => gibibyte };
+      let opened = await openVolume(disk, { source });
+      shard.begin(opened.volume);
+      opened.volume.beginCopy(0, firstName, start);
+      opened.volume.endCopy(0, new Uint8Array(0), 0);
+      for (let number = 1; number <= 42; number++) {
+        shard.add(`${number}`);
+        await opened.scheduler.advance(limits.syncMs);
+        if (!restarts || number % 4 !== 0) continue;
+        await opened.volume[Symbol.asyncDispose]();
+        opened = await openVolume(disk, { source });
+        shard = new TextShard(await loadShard(opened), number);
+        opened.volume.addName(0, firstName);
+        shard.begin(opened.volume);
+      }
+      let entries = 0;
+      const last = await openVolume(disk);
+      const loading = last.volume.loadCopy(0, {
+        ...{ create: () => {}, install: () => 'installed', complete: () => {} },
+        apply: ({ length }) => {
+          entries += length;
+          return true;
+        },
+      });
+      await last.scheduler.advance(limits.gatherLoadsMs);
+      await loading;
+      expect(entries).to.be.below(15);
+      expect(await loadShard(last)).to.deep.equal(['40', '41', '42']);
+    });
+  }
 });
 
 /**

@@ -75,6 +75,8 @@ export interface LoadedLog {
 export interface CopySource {
   /** Stores the next part of a copy again. The first call for a copy begins with `rewriteCopy`. */
   rewritePart(shard: number): RewriteStep;
+  /** Returns the bytes of memory that a load of these entries writes. A short patch copies its whole value. */
+  costOf?(entries: readonly LogEntry[]): number;
 }
 
 /** `busy`: call it again soon. `none`: this node has no complete copy in memory. */

@@ -228,6 +228,7 @@ export class ShardHost implements AsyncDisposable {
   async #openVolume(volume: ReplicaVolume): Promise<void> {
     const source: CopySource = {
       rewritePart: (shard) => this.#runners[shard]?.rewritePart() ?? 'none',
+      costOf: (entries) => this.#reserve.costOf(entries),
     };
     volume.watchDisk((isFailing) => {
       this.#isDiskFailing = isFailing;
