@@ -28,6 +28,8 @@ export const limits = {
   syncMs: 250,
   /** The log is read in chunks. One chunk keeps the thread busy for less than 5 ms. */
   readBytes: 256 * 2 ** 10,
+  /** A load pauses after entries that have written this much memory, which takes about 5 ms. */
+  replaySliceBytes: 16 * 2 ** 20,
   /** After a failed write, for example because the disk is full, the same write is repeated. */
   retryMs: 500,
   /** Interval of the checks whether the disk answers. A shorter one costs timers while nothing is wrong. */

@@ -7,6 +7,7 @@ import type { Epoch } from '../replication/core/identity.ts';
 import type { LogEntry } from '../replication/core/position.ts';
 import type { LoadedCopy, LoadedLog } from '../replication/replica-volume.ts';
 import { VolumeError } from './errors.ts';
+import { limits } from './limits.ts';
 import type { FrameHeader } from './log-frame.ts';
 
 export interface CopyLoadOptions {
@@ -18,7 +19,8 @@ export interface CopyLoadOptions {
   readonly follows: boolean;
   /** Waits a short time, because the engine is busy. */
   readonly pause: () => Promise<void>;
-  readonly onApplied: (entries: readonly LogEntry[]) => void;
+  /** Called for applied entries. Returns the bytes of memory that they have written. */
+  readonly countReplay: (entries: readonly LogEntry[]) => number;
 }
 
 export class CopyLoad {
@@ -31,6 +33,7 @@ export class CopyLoad {
   #appliedEpoch: number | undefined;
   #isComplete = false;
   #isOther = false;
+  #sliceBytes = 0;
 
   constructor(options: CopyLoadOptions) {
     this.#options = options;
@@ -127,15 +130,19 @@ export class CopyLoad {
   }
 
   async #applyTo(sequence: number): Promise<void> {
-    const { into, pause, onApplied } = this.#options;
+    const { into, pause, countReplay } = this.#options;
     const applied = this.#applied ?? 0;
     const count = Math.min(Math.max(sequence - applied, 0), this.#pending.length);
     if (count === 0) return;
     const entries = this.#pending.splice(0, count);
     while (!into.apply(entries)) await pause();
-    onApplied(entries);
     this.#appliedEpoch = entries.at(-1)?.epoch;
     this.#applied = applied + count;
+    // One chunk of the log can have thousands of patches, and each copies its whole value.
+    this.#sliceBytes += countReplay(entries);
+    if (this.#sliceBytes < limits.replaySliceBytes) return;
+    this.#sliceBytes = 0;
+    await pause();
   }
 
   async #install(cut: Buffer): Promise<void> {

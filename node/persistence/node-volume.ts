@@ -185,8 +185,10 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     this.#countReplay(shard, [entry]);
   }
 
-  #countReplay(shard: number, entries: readonly LogEntry[]): void {
-    this.#index.countReplay(shard, this.#source?.costOf?.(entries) ?? 0);
+  #countReplay(shard: number, entries: readonly LogEntry[]): number {
+    const bytes = this.#source?.costOf?.(entries) ?? 0;
+    this.#index.countReplay(shard, bytes);
+    return bytes;
   }
 
   storeCut(shard: number, cut: Uint8Array, applied: number): void {
@@ -216,8 +218,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     }
     const { scheduler } = this.#options;
     const pause = () => new Promise<void>((resolve) => scheduler.after(limits.busyMs, resolve));
-    const onApplied = (entries: readonly LogEntry[]) => this.#countReplay(shard, entries);
-    const load = new CopyLoad({ shard, from: copy.from, into, follows, pause, onApplied });
+    const countReplay = (entries: readonly LogEntry[]) => this.#countReplay(shard, entries);
+    const load = new CopyLoad({ shard, from: copy.from, into, follows, pause, countReplay });
     return new Promise((resolve, reject) => {
       this.#loads.push({ copy, load, resolve, reject });
       // The Leases of all shards arrive together. So one pass through the log loads all copies.

@@ -11,6 +11,9 @@ import type { NodeVolume } from './node-volume.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
 import { entryOf, firstName, type Opened, openVolume, written } from './testing/open-volume.ts';
 
+/** Enough for the pauses behind 50 entries that take long to load. */
+const loadPausesMs = 50 * limits.busyMs;
+
 describe('NodeVolume with a shard that it can store again', () => {
   it('loses nothing that was synced when the power fails', async function () {
     this.timeout(120_000);
@@ -38,6 +41,29 @@ describe('NodeVolume with a shard that it can store again', () => {
     expect(longest).to.be.within(60_000, 200_000);
     const texts = await loadShard(await openVolume(disk));
     expect(texts).to.deep.equal(shard.history.slice(-3));
+  });
+
+  it('lets other work run between short entries that take long to load', async () => {
+    const disk = new FakeDisk();
+    const source = { rewritePart: () => 'none' as const, costOf: () => limits.replaySliceBytes };
+    const { volume, scheduler } = await openVolume(disk, { source });
+    const shard = new TextShard([], 1);
+    shard.begin(volume);
+    volume.beginCopy(0, firstName, start);
+    volume.endCopy(0, new Uint8Array(0), 0);
+    for (let number = 1; number <= 20; number++) shard.add(`${number}`);
+    await scheduler.advance(limits.syncMs);
+    const times = new Set<number>();
+    const loading = volume.loadCopy(0, {
+      ...{ create: () => {}, install: () => 'installed', complete: () => {} },
+      apply: () => {
+        times.add(scheduler.nowMs());
+        return true;
+      },
+    });
+    await scheduler.advance(limits.syncMs);
+    await loading;
+    expect(times.size).to.equal(20);
   });
 
   for (const restarts of [false, true]) {
@@ -69,7 +95,7 @@ describe('NodeVolume with a shard that it can store again', () => {
           return true;
         },
       });
-      await last.scheduler.advance(limits.gatherLoadsMs);
+      await last.scheduler.advance(limits.syncMs);
       await loading;
       expect(entries).to.be.below(15);
       expect(await loadShard(last)).to.deep.equal(['40', '41', '42']);
@@ -144,7 +170,7 @@ async function loadShard({ volume, scheduler }: Opened): Promise<string[]> {
     },
     complete: () => {},
   });
-  await scheduler.advance(limits.gatherLoadsMs);
+  await scheduler.advance(limits.gatherLoadsMs + loadPausesMs);
   await loaded;
   return texts;
 }
