@@ -9,6 +9,7 @@ import type { CopyReader } from './copy-reader.ts';
 import { type Incarnation, incarnation, nodeOf } from './core/identity.ts';
 import type { CoreEvent, TotalLoss } from './core/inputs-and-effects.ts';
 import { LogMemory } from './core/log-memory.ts';
+import type { EntryCost } from './core/replica-log.ts';
 import { SessionMemory } from './core/session-memory.ts';
 import type { Sessions } from './core/session-table.ts';
 import type { ShardCore } from './core/shard-core.ts';
@@ -127,6 +128,7 @@ export class ShardHost implements AsyncDisposable {
     const logBytes = memoryBounds.logBytes / 4;
     const logMemory = new LogMemory({ bytesMax: logBytes * 3, shardBytes: logBytes / shards });
     this.#logMemory = logMemory;
+    const costOf: EntryCost = (entry) => this.#reserve.costOf([entry]);
     const core = {
       self,
       gone: this.#ended,
@@ -135,7 +137,7 @@ export class ShardHost implements AsyncDisposable {
       emptyBatch,
       hasVolume: options.volume !== undefined,
       syncsAlways: options.volume?.syncsAlways === true,
-      replication: { ...replication, logBytesMax: logBytes / shards, logMemory, broken },
+      replication: { ...replication, logBytesMax: logBytes / shards, logMemory, costOf, broken },
     };
     this.#network =
       options.network &&

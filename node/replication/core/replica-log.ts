@@ -19,21 +19,26 @@ export interface LogPart {
   readonly entries: readonly LogEntry[];
 }
 
-/** The entries up to the sequence `last`. The range ends earlier with the entry that reaches `bytesMax`. */
+/** The entries up to the sequence `last`. The range ends earlier with the entry that reaches `bytesMax` or `messageCostBytesMax`. */
 export interface LogRange {
   readonly after: Position;
   readonly last: number;
   readonly bytesMax: number;
 }
 
+/** Returns the bytes of memory that a copy needs to apply an entry. */
+export type EntryCost = (entry: LogEntry) => number;
+
 export class Log {
   readonly #memory: LogMemory;
+  readonly #costOf: EntryCost;
   #history = new History(start);
   /** The pending entries. They follow the applied ones without a gap. */
   #pending: LogEntry[] = [];
 
-  constructor(memory: LogMemory) {
+  constructor(memory: LogMemory, costOf: EntryCost = () => 0) {
     this.#memory = memory;
+    this.#costOf = costOf;
   }
 
   /** The last entry that is known to be committed. */
@@ -119,10 +124,13 @@ export class Log {
   #collect({ after, last, bytesMax }: LogRange): readonly LogEntry[] {
     const entries: LogEntry[] = [];
     let bytes = 0;
+    let cost = 0;
     for (let at = after.sequence + 1; at <= last && bytes < bytesMax; at++) {
       const entry = this.#entry(at);
       bytes += entry.content.length;
+      cost += this.#costOf(entry);
       entries.push(entry);
+      if (cost >= limits.messageCostBytesMax) break;
     }
     return entries;
   }
