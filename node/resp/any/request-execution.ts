@@ -108,7 +108,7 @@ export class RequestExecution implements Parked, Holder {
     while (this.#at < length && this.#failure === undefined && !this.#isPartial) {
       const isOutdated = this.#hasAwaitedLeader && this.#canStop && requester.isOutdated;
       if (requester.isGone || isOutdated) this.#failure = 'not-executed';
-      else if (context.time.isOverAfter(length - this.#at) || unfinished.mustYield(this)) {
+      else if (this.#mustYield(length - this.#at)) {
         this.#waits = true;
         unfinished.markPaused(this, this.#replyBytes);
         context.time.runLater(this.#resume);
@@ -120,6 +120,12 @@ export class RequestExecution implements Parked, Holder {
     }
     unfinished.endPause(this);
     this.#finishIfCommitted();
+  }
+
+  #mustYield(restBytes: number): boolean {
+    const { context, unfinished } = this.#options;
+    if (context.time.isOverAfter(restBytes) || context.pubsub.pausesCommands) return true;
+    return unfinished.mustYield(this);
   }
 
   readonly #resume = (): void => {

@@ -110,6 +110,7 @@ export class PubSub {
   readonly #options: PubSubOptions;
   readonly #local: LocalSubscribers;
   readonly #mesh: ThreadMesh;
+  #hasBurst = false;
 
   constructor(options: PubSubOptions) {
     const { engine, time, ports } = options;
@@ -169,6 +170,16 @@ export class PubSub {
     return this.#waitingBytes > this.#options.queuedBytesMax;
   }
 
+  /** After a burst of messages, all commands of this thread wait, because any script or transaction can add megabytes. */
+  get pausesCommands(): boolean {
+    this.#hasBurst &&= this.#isOverloaded;
+    return this.#hasBurst;
+  }
+
+  get #isOverloaded(): boolean {
+    return this.#waitingBytes > this.#options.queuedBytesMax * eventShareMax;
+  }
+
   /**
    * Publishes the messages of the engine's last call, as soon as the writes of the call are committed. Call this
    * directly after `execute`. `client`: the client of this node that has published them. Returns whether there are any.
@@ -192,6 +203,7 @@ export class PubSub {
 
   #publishAll(kept: readonly Publication[]): void {
     for (const publication of kept) this.#send(publication);
+    this.#hasBurst = this.#isOverloaded;
   }
 
   /**
@@ -220,7 +232,7 @@ export class PubSub {
    * too many. Then the events are lost.
    */
   reserve({ list, bytes }: KeyChanges): boolean {
-    if (this.#waitingBytes > this.#options.queuedBytesMax * eventShareMax) {
+    if (this.#isOverloaded) {
       this.#row?.add('droppedMessages', list.length);
       return false;
     }
