@@ -204,7 +204,7 @@ describe('agent', () => {
     const lock = Promise.withResolvers<Disposable>();
     await using volume = new NodeVolume({
       ...{ folder: 'data', disk: new FakeDisk(), scheduler: realScheduler },
-      owner: { node: `demo-${shardCount}`, hashSeedCheck: 'ab' },
+      owner: { node: `demo-${shardCount}`, hashSeed: 'ab' },
       lock: () => {
         locking.resolve();
         return lock.promise;

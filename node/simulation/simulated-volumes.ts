@@ -90,7 +90,7 @@ export class SimulatedVolumes {
       new Promise((resolve) => scheduler.after(random() * slowMs, resolve));
     return new NodeVolume({
       ...{ folder, scheduler, sizes, onFailure, syncsAlways: this.#syncsAlways },
-      owner: { node: nodeOf(self), hashSeedCheck: '' },
+      owner: { node: nodeOf(self), hashSeed: '' },
       disk: delayed(this.#diskOf(nodeOf(self)), {
         wait: async (call) => {
           await wait();
