@@ -4,6 +4,7 @@
  * must stay within the budget, or exceed it only slightly.
  */
 
+import { keptBytesOf } from '../engine/content.ts';
 import type { Engine } from '../engine/types.ts';
 import type { LogEntry } from './core/position.ts';
 import { engineOf } from './core/session-codec.ts';
@@ -89,4 +90,9 @@ export class MemoryReserve {
   #hasRoom(bytes: number, beyondBudget: number): boolean {
     return bytes <= this.#unused - this.#total + this.#budget * beyondBudget;
   }
+}
+
+/** Returns how many bytes of old values a follower copies for the patches of an entry. */
+export function copiedBytesOf({ content }: LogEntry): number {
+  return splitOf(content) === undefined ? keptBytesOf(engineOf(content)) : 0;
 }

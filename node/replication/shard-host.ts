@@ -9,7 +9,6 @@ import type { CopyReader } from './copy-reader.ts';
 import { type Incarnation, incarnation, nodeOf } from './core/identity.ts';
 import type { CoreEvent, TotalLoss } from './core/inputs-and-effects.ts';
 import { LogMemory } from './core/log-memory.ts';
-import type { EntryCost } from './core/replica-log.ts';
 import { SessionMemory } from './core/session-memory.ts';
 import type { Sessions } from './core/session-table.ts';
 import type { ShardCore } from './core/shard-core.ts';
@@ -22,7 +21,7 @@ import { GatheredShards } from './gathered-shards.ts';
 import { type HandOverOrder, HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
 import { LeaseRequests } from './lease-requests.ts';
 import { limits } from './limits.ts';
-import { MemoryReserve } from './memory-reserve.ts';
+import { copiedBytesOf, MemoryReserve } from './memory-reserve.ts';
 import { PeerNetwork } from './peer-network.ts';
 import { Redirects } from './redirects.ts';
 import { reportReplicas } from './replica-reports.ts';
@@ -128,7 +127,6 @@ export class ShardHost implements AsyncDisposable {
     const logBytes = memoryBounds.logBytes / 4;
     const logMemory = new LogMemory({ bytesMax: logBytes * 3, shardBytes: logBytes / shards });
     this.#logMemory = logMemory;
-    const costOf: EntryCost = (entry) => this.#reserve.costOf([entry]);
     const core = {
       self,
       gone: this.#ended,
@@ -137,7 +135,13 @@ export class ShardHost implements AsyncDisposable {
       emptyBatch,
       hasVolume: options.volume !== undefined,
       syncsAlways: options.volume?.syncsAlways === true,
-      replication: { ...replication, logBytesMax: logBytes / shards, logMemory, costOf, broken },
+      replication: {
+        ...replication,
+        logBytesMax: logBytes / shards,
+        logMemory,
+        copiedBytesOf,
+        broken,
+      },
     };
     this.#network =
       options.network &&

@@ -12,7 +12,7 @@ import type { CoreEvent, CoreServing, Effect, Input, TotalLoss } from './inputs-
 import type { CurrentLease, LeaseEdit } from './lease.ts';
 import type { LogMemory } from './log-memory.ts';
 import type { LogEntry, Position } from './position.ts';
-import type { EntryCost, Log } from './replica-log.ts';
+import type { CopiedBytesOf, Log } from './replica-log.ts';
 import type { MessageBody, ShardMessage } from './replica-messages.ts';
 import type { Backoff } from './request-backoff.ts';
 import type { BreakableRule } from './rules.ts';
@@ -56,7 +56,7 @@ export interface ReplicationOptions {
   readonly logBytesMax: number;
   /** Memory that all shards of a node share. Without it, `logBytesMax` is also the maximum. */
   readonly logMemory?: LogMemory;
-  readonly costOf?: EntryCost;
+  readonly copiedBytesOf?: CopiedBytesOf;
   /** Only the simulation sets this. */
   readonly broken?: BreakableRule | undefined;
 }

@@ -220,10 +220,10 @@ export const limits = {
    */
   messageBytesMax: 256 * 1024,
   /**
-   * The same for the memory that a follower needs to apply them, because each short patch copies its whole value.
-   * More: a follower that lags refuses the message, or stalls while it applies it.
+   * The same for the old values that their patches copy. More: a follower that lags refuses the message, or stalls
+   * while it applies it. Less: a distant follower can't catch up with steady changes of a long value.
    */
-  messageCostBytesMax: 32 * 1024 * 1024,
+  messageCopiedBytesMax: 32 * 1024 * 1024,
   /**
    * Refusals in a row after which a full replica outside the in-sync set gets a new snapshot. Fewer: other shards
    * have no time to make room. More: the replica catches up later.

@@ -42,8 +42,8 @@ describe('log', () => {
     expect(() => log.merge(entriesOf('1.2=other'))).to.throw(InvariantError, 'checksums');
   });
 
-  it('sends only few short entries at once if each takes much memory to apply', () => {
-    const log = new Log(memoryOf(100_000), () => limits.messageCostBytesMax / 2);
+  it('sends only few short entries at once if each copies a long value', () => {
+    const log = new Log(memoryOf(100_000), () => limits.messageCopiedBytesMax / 2);
     log.merge(entriesOf('1.1=a,1.2=b,1.3=c,1.4=d'));
     expect(log.entriesAfter(start).map(({ sequence }) => sequence)).to.deep.equal([1, 2]);
   });

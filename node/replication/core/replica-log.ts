@@ -19,26 +19,26 @@ export interface LogPart {
   readonly entries: readonly LogEntry[];
 }
 
-/** The entries up to the sequence `last`. The range ends earlier with the entry that reaches `bytesMax` or `messageCostBytesMax`. */
+/** The entries up to the sequence `last`. The range ends earlier with the entry that reaches `bytesMax` or `messageCopiedBytesMax`. */
 export interface LogRange {
   readonly after: Position;
   readonly last: number;
   readonly bytesMax: number;
 }
 
-/** Returns the bytes of memory that a copy needs to apply an entry. */
-export type EntryCost = (entry: LogEntry) => number;
+/** Returns how many bytes of old values a follower copies for the patches of an entry. */
+export type CopiedBytesOf = (entry: LogEntry) => number;
 
 export class Log {
   readonly #memory: LogMemory;
-  readonly #costOf: EntryCost;
+  readonly #copiedBytesOf: CopiedBytesOf;
   #history = new History(start);
   /** The pending entries. They follow the applied ones without a gap. */
   #pending: LogEntry[] = [];
 
-  constructor(memory: LogMemory, costOf: EntryCost = () => 0) {
+  constructor(memory: LogMemory, copiedBytesOf: CopiedBytesOf = () => 0) {
     this.#memory = memory;
-    this.#costOf = costOf;
+    this.#copiedBytesOf = copiedBytesOf;
   }
 
   /** The last entry that is known to be committed. */
@@ -124,13 +124,13 @@ export class Log {
   #collect({ after, last, bytesMax }: LogRange): readonly LogEntry[] {
     const entries: LogEntry[] = [];
     let bytes = 0;
-    let cost = 0;
+    let copiedBytes = 0;
     for (let at = after.sequence + 1; at <= last && bytes < bytesMax; at++) {
       const entry = this.#entry(at);
       bytes += entry.content.length;
-      cost += this.#costOf(entry);
+      copiedBytes += this.#copiedBytesOf(entry);
       entries.push(entry);
-      if (cost >= limits.messageCostBytesMax) break;
+      if (copiedBytes >= limits.messageCopiedBytesMax) break;
     }
     return entries;
   }

@@ -196,7 +196,7 @@ export class ShardCore {
       recheckAtMs: undefined,
       lossReportedFor: undefined,
       refusalReportedFor: undefined,
-      log: new Log(logMemoryOf(options.replication), options.replication.costOf),
+      log: new Log(logMemoryOf(options.replication), options.replication.copiedBytesOf),
       snapshotAsOf: 0,
       splits: [],
       child: undefined,
