@@ -33,7 +33,7 @@ function makeRunner(): {
   };
   const output = { isInReply: false, endPart: () => undefined };
   const options = {
-    context: { engine, time, notifications: { isOn: false } },
+    context: { engine, time, notifications: { isOn: false }, pubsub: { pausesCommands: false } },
     handle: 7,
     client: { replies: 'on' },
     output,
