@@ -1,6 +1,7 @@
 /**
  * Keeps the log short. When it is long, the copy that begins first is stored again, and the files
  * before all copies are removed. So the log needs no second file format, and no pause.
+ * A copy is also stored again if its entries would take long to load.
  */
 
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';

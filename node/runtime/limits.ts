@@ -75,6 +75,11 @@ export const serverLimits = {
   publicationShare: 1 / 256,
   publicationBytesMax: 32 * mebibyte,
   /**
+   * Above this multiple of that memory, events are dropped, and commands wait behind a burst of messages.
+   * Less: one long message delays all clients. More: the queues exceed their budget further.
+   */
+  overloadedQueueTimes: 2,
+  /**
    * Subscriptions, as above. The names of keys that clients cache use what subscriptions leave. Smaller: clients can
    * subscribe to fewer channels, and lose cached values earlier.
    */

@@ -32,7 +32,7 @@ export async function describeVolumes(context: Context, { hashSeed }: PeerSecret
       return known;
     }
     if (before.hashSeed !== hashSeed && before.uid === uid) {
-      // A cluster never changes its seed, and this can be the last copy of the right one.
+      // A cluster never changes its seed, so this Secret has the right one.
       findings.lostSecrets.push(describeOtherSeed(context));
       return known;
     }

@@ -66,9 +66,6 @@ const interestBytes = 200;
 /** Compiled patterns are longer than their names. */
 const patternBytesOfCharacter = 5;
 
-/** Clients that write wait when the queues are full. So only writes that come from other nodes can fill more than that. */
-const eventShareMax = 2;
-
 const noMemory =
   'OOM this node has no memory for more subscriptions: end some, use another node, or raise the memory limit or clients.subscriptionMebibytes';
 const tooManyPatterns = `ERR the clients of a node may subscribe to ${serverLimits.patternsMax} patterns`;
@@ -177,7 +174,7 @@ export class PubSub {
   }
 
   get #isOverloaded(): boolean {
-    return this.#waitingBytes > this.#options.queuedBytesMax * eventShareMax;
+    return this.#waitingBytes > this.#options.queuedBytesMax * serverLimits.overloadedQueueTimes;
   }
 
   /**
