@@ -240,6 +240,21 @@ describe('shards with stored copies', () => {
     });
   }
 
+  it('show the end of their wait although another fault blocks the cluster', async () => {
+    await start(1, 'Reset');
+    world.kubernetes.breakPod('demo-2');
+    world.kubernetes.deletePod('demo-2');
+    await world.settle();
+    const { Service } = resourceTypes;
+    const service = world.get(Service, 'demo');
+    const metadata = { ...service.metadata, ownerReferences: [], labels: {} };
+    await world.tools.api.replace(Service, { ...service, metadata });
+    await world.settle();
+    const { reason, message } = world.condition('Progressing') ?? {};
+    expect(reason).to.equal('Blocked');
+    expect(message).to.match(/After 600 s in all, shards 4-5 restart with empty data/);
+  });
+
   it('do not begin empty if the members with copies are away just after an acceptance', async () => {
     await start(3);
     await failPower([]);

@@ -137,8 +137,17 @@ function judgeInSync({ cluster }: Context, { underReplicated }: ShardSummary): N
   return newCondition('InSync', 'ReplicasOutOfSync', text);
 }
 
-function judgeProgressing(context: Context, { led, underReplicated }: ShardSummary): NewCondition {
-  const { findings, cluster, resolved, observed } = context;
+/** A wait for volumes can end with the loss of data, so no other reason hides it. */
+function judgeProgressing(context: Context, summary: ShardSummary): NewCondition {
+  const obstacle = judgeObstacle(context);
+  if (context.findings.awaitedVolumes.size === 0) return obstacle ?? judgeChange(context, summary);
+  const awaited = newCondition('Progressing', 'AwaitingVolumes', awaitedVolumesText(context));
+  if (obstacle === undefined) return awaited;
+  return { ...obstacle, message: `${obstacle.message}\n${awaited.message}` };
+}
+
+function judgeObstacle(context: Context): NewCondition | undefined {
+  const { findings, cluster, resolved } = context;
   if (cluster.spec.paused) return newCondition('Progressing', 'Paused');
   if (
     resolved.problems.length > 0 ||
@@ -164,9 +173,11 @@ function judgeProgressing(context: Context, { led, underReplicated }: ShardSumma
   if (findings.heldShards.size > 0) {
     return newCondition('Progressing', 'AwaitingDataLossAcceptance', heldText(context));
   }
-  if (findings.awaitedVolumes.size > 0) {
-    return newCondition('Progressing', 'AwaitingVolumes', awaitedVolumesText(context));
-  }
+  return undefined;
+}
+
+function judgeChange(context: Context, { led, underReplicated }: ShardSummary): NewCondition {
+  const { findings, observed } = context;
   if (findings.replacement.kind === 'ask') {
     return newCondition('Progressing', 'AwaitingDataLossAcceptance', acceptanceText(context));
   }
