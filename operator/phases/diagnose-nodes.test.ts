@@ -88,6 +88,23 @@ describe('the reason why a node is not ready', () => {
     expect(world.reasonOf('Available')).to.equal('ShardsLed');
   });
 
+  it('is not explained by a refusal of a pod that has run since', async () => {
+    world.kubernetes.refused.set('demo-1', forbidden('demo-1', 'exceeded quota: team'));
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.kubernetes.refused.clear();
+    await later(limits.podRetryMs);
+    await later(limits.podRetryMs);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+    world.kubernetes.removePod('demo-1');
+    await world.reconcile();
+    world.offsetMs += limits.podMissingMs;
+    await world.reconcile();
+    expect(world.condition('Degraded')?.message).to.equal(
+      'demo-1: no pod: its StatefulSet gives no reason',
+    );
+  });
+
   it('makes the StatefulSet controller retry, but not too often, and not while paused', async () => {
     world.kubernetes.refused.set('demo-0', 'no');
     world.create({ replicationFactor: 3 });

@@ -73,12 +73,14 @@ async function explainMissingPods(
 ): Promise<void> {
   const { namespace, name } = keyOf(observed.statefulSet ?? cluster);
   const warnings = await tools.listWarnings({ kind: 'StatefulSet', namespace, name });
-  const recent = warnings.filter(({ lastMs }) => nowMs - lastMs < limits.warningAgeMaxMs);
+  const recent = warnings.filter(
+    (one) => nowMs - one.lastMs < limits.warningAgeMaxMs && !hasRunSince(observed.nodes, one),
+  );
   const isHeld = cluster.spec.paused || resolved.problems.length > 0;
   const replicas = Number(observed.statefulSet?.spec?.['replicas']);
   for (const node of missing) {
     // The controller may not try to create other pods after the first refusal.
-    const own = recent.find(({ message }) => message.includes(`Pod ${node.name} `));
+    const own = recent.find((warning) => namesPod(warning, node));
     const warning = own ?? recent[0];
     const refusal =
       warning === undefined ? 'its StatefulSet gives no reason' : refusalText(warning);
@@ -87,6 +89,15 @@ async function explainMissingPods(
   }
   requestRecheck(findings, limits.podRetryMs);
 }
+
+const namesPod = ({ message }: EventWarning, { name }: ObservedNode): boolean =>
+  message.includes(`Pod ${name} `);
+
+/** True if the refused pod has renewed its Lease later. Then the cause of the refusal is gone. */
+const hasRunSince = (nodes: readonly ObservedNode[], warning: EventWarning): boolean =>
+  nodes.some(
+    (node) => namesPod(warning, node) && (node.lease?.content?.renewTimeMs ?? 0) > warning.lastMs,
+  );
 
 /**
  * Extracts the reason from `create Pod demo-0 in StatefulSet demo failed error: pods "demo-0" is
