@@ -12,6 +12,7 @@ import {
   batchBytesMax,
   batchesPerNodeMax,
   batchOperationsMax,
+  longAttemptMsMin,
   seedTimeoutMs,
 } from './limits.ts';
 import type { NodeChannel } from './node-channel.ts';
@@ -101,7 +102,7 @@ export class Batcher {
     const bytes = pendingBytes();
     const timeoutMs = Math.max(1, ...jobs.map((job) => job.attemptTimeoutMs(bytes)));
     const deadline = Date.now() + timeoutMs;
-    const slow = timeoutMs > 2 * attemptMsMin ? setInterval(onSlowCall, attemptMsMin) : undefined;
+    const slow = timeoutMs > longAttemptMsMin ? setInterval(onSlowCall, attemptMsMin) : undefined;
     let hasAnswerBegun = false;
     return new Promise((resolve, reject) => {
       const call = keyValue.batch(request, new Metadata(), { deadline }, (error, response) => {

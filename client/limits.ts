@@ -40,6 +40,9 @@ export const operationBytesMax = 256 * MiB;
  * more than its failover.
  */
 export const attemptMsMin = 1_000;
+
+/** An attempt with more time could outlast a failover, so the client looks for another leader while it waits. */
+export const longAttemptMsMin = 2 * attemptMsMin;
 /** Adds time for long or many values: bytes that even a slow network transfers in a millisecond. */
 export const attemptBytesPerMs = 1_000;
 /** Bytes of other operations that add time. With more, a call has no time for a second attempt. */
