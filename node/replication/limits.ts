@@ -147,6 +147,8 @@ export const limits = {
    */
   logShare: 1 / 32,
   logBytesMax: 128 * mebibyte,
+  /** Part of that bound which the shards divide equally, so that busy ones can't take the logs of others. */
+  logGuaranteedShare: 1 / 4,
   /**
    * Sealed batches that are not resolved. Smaller: clients that write long values wait for each
    * other.

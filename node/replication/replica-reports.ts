@@ -1,6 +1,8 @@
-/** The state of all replicas of a node, for the operator. */
+/** The state of all replicas of a node, for the operator and the metrics. */
 import { storedNamesMax } from '@r-db/proto/limits.ts';
 import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
+import type { FollowerState } from './agent-link.ts';
+import { nodeOf } from './core/identity.ts';
 import type { ReplicaVolume } from './replica-volume.ts';
 import { memberOf } from './shard-lease.ts';
 import type { ShardRunner } from './shard-runner.ts';
@@ -28,6 +30,17 @@ export function reportReplicas(
       ...(storedCopy === undefined ? {} : { storedCopy }),
     };
   });
+}
+
+/** Returns the followers of all shards that this node leads. */
+export function reportFollowers(runners: readonly ShardRunner[]): FollowerState[] {
+  return runners.flatMap(({ shard, core }) =>
+    core.replicas.map(({ incarnation, lagEntries }) => ({
+      shard,
+      node: nodeOf(incarnation),
+      lagEntries,
+    })),
+  );
 }
 
 const isSplittingOff = (runners: readonly ShardRunner[], shard: number): boolean =>

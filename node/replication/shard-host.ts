@@ -8,23 +8,20 @@ import { BackupReads } from './backup-reads.ts';
 import type { CopyReader } from './copy-reader.ts';
 import { type Incarnation, incarnation, nodeOf } from './core/identity.ts';
 import type { CoreEvent, TotalLoss } from './core/inputs-and-effects.ts';
-import { LogMemory } from './core/log-memory.ts';
-import { SessionMemory } from './core/session-memory.ts';
 import type { Sessions } from './core/session-table.ts';
 import type { ShardCore } from './core/shard-core.ts';
-import { CutPace } from './cut-pace.ts';
 import { Departure } from './departure.ts';
 import { redirectDuring } from './early-redirects.ts';
 import { emptyBatch } from './empty-batch.ts';
-import { FollowerMemory, type NodeMemory } from './follower-memory.ts';
+import type { NodeMemory } from './follower-memory.ts';
 import { GatheredShards } from './gathered-shards.ts';
 import { type HandOverOrder, HandOverOrders, type HandOverRefusal } from './hand-over-orders.ts';
 import { LeaseRequests } from './lease-requests.ts';
 import { limits } from './limits.ts';
-import { copiedBytesOf, MemoryReserve } from './memory-reserve.ts';
+import { copiedBytesOf } from './memory-reserve.ts';
 import { PeerNetwork } from './peer-network.ts';
 import { Redirects } from './redirects.ts';
-import { reportReplicas } from './replica-reports.ts';
+import { reportFollowers, reportReplicas } from './replica-reports.ts';
 import type { CopySource, ReplicaVolume } from './replica-volume.ts';
 import type { ReplicationMemory } from './replication-memory.ts';
 import { RequestGate } from './request-gate.ts';
@@ -33,6 +30,7 @@ import { ShardReports } from './shard-reports.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { ShardSplits } from './shard-splits.ts';
 import { Wakes } from './shard-wakes.ts';
+import { SharedBudgets } from './shared-budgets.ts';
 import { SharedNodes } from './shared-nodes.ts';
 import { StoreProbe } from './store-probe.ts';
 
@@ -45,11 +43,8 @@ export class ShardHost implements AsyncDisposable {
   #settings: Pick<ShardHostOptions, 'totalLoss' | 'replication'>;
   readonly #leases: LeaseRequests[] = [];
   readonly #network: PeerNetwork | undefined;
-  readonly #reserve: MemoryReserve;
-  readonly #pace: CutPace;
+  readonly #budgets: SharedBudgets;
   readonly #backupReads: BackupReads;
-  readonly #logMemory: LogMemory;
-  readonly #sessionMemory: SessionMemory;
   readonly #storeProbe: StoreProbe;
   readonly #wakes: Wakes;
   readonly #redirects: Redirects;
@@ -82,19 +77,10 @@ export class ShardHost implements AsyncDisposable {
       stepMs: limits.requestsStepMs,
       scheduler,
     });
-    const pace = new CutPace({
-      scheduler,
-      bytesMax: memoryBounds.cutBytes,
-      takeBusyShare: options.takeBusyShare ?? (() => 1),
-    });
-    const reserve = new MemoryReserve(engine);
-    const followerMemory = new FollowerMemory();
-    const sessionMemory = new SessionMemory({ bytesMax: memoryBounds.sessionBytes, shards });
+    this.#budgets = new SharedBudgets(options);
+    const { reserve, pace, logMemory, sessionMemory, followerMemory } = this.#budgets;
     this.#settings = { totalLoss: options.totalLoss, replication };
-    this.#pace = pace;
     this.#backupReads = new BackupReads({ engine, pace, runners: this.#runners });
-    this.#sessionMemory = sessionMemory;
-    this.#reserve = reserve;
     this.#redirects = new Redirects(engine);
     this.#reports = new ShardReports(options.onReport);
     this.#gathered = new GatheredShards({
@@ -123,10 +109,6 @@ export class ShardHost implements AsyncDisposable {
     });
     const self = incarnation(options.self);
     this.#sharedNodes = new SharedNodes(self);
-    // Each shard has a guaranteed part. Busy shards share the rest.
-    const logBytes = memoryBounds.logBytes / 4;
-    const logMemory = new LogMemory({ bytesMax: logBytes * 3, shardBytes: logBytes / shards });
-    this.#logMemory = logMemory;
     const core = {
       self,
       gone: this.#ended,
@@ -137,7 +119,7 @@ export class ShardHost implements AsyncDisposable {
       syncsAlways: options.volume?.syncsAlways === true,
       replication: {
         ...replication,
-        logBytesMax: logBytes / shards,
+        logBytesMax: logMemory.shardBytes,
         logMemory,
         copiedBytesOf,
         broken,
@@ -234,7 +216,7 @@ export class ShardHost implements AsyncDisposable {
   async #openVolume(volume: ReplicaVolume): Promise<void> {
     const source: CopySource = {
       rewritePart: (shard) => this.#runners[shard]?.rewritePart() ?? 'none',
-      costOf: (entries) => this.#reserve.costOf(entries),
+      costOf: (entries) => this.#budgets.reserve.costOf(entries),
     };
     volume.watchDisk((isFailing) => {
       this.#isDiskFailing = isFailing;
@@ -303,18 +285,19 @@ export class ShardHost implements AsyncDisposable {
 
   /** Memory that replication uses now, in addition to the arena. */
   memory(): ReplicationMemory {
+    const { logMemory, pace, sessionMemory } = this.#budgets;
     return {
-      logBytes: this.#logMemory.bytes,
+      logBytes: logMemory.bytes,
       batchBytes: this.#gathered.inFlightBytes,
       peerBytes: this.#network?.bytes ?? 0,
-      cutBytes: this.#pace.bytes,
-      sessionBytes: this.#sessionMemory.bytes,
+      cutBytes: pace.bytes,
+      sessionBytes: sessionMemory.bytes,
     };
   }
 
   /** Limits the bytes per second that this node sends for copies on other nodes. */
   setCopyBandwidth(bytesPerSecond: number): void {
-    this.#pace.limitRate(bytesPerSecond);
+    this.#budgets.pace.limitRate(bytesPerSecond);
   }
 
   /** Takes effect at once, also for shards that wait for a person. */
@@ -360,13 +343,7 @@ export class ShardHost implements AsyncDisposable {
 
   /** Returns the followers of all shards that this node leads. */
   followers(): FollowerState[] {
-    return this.#runners.flatMap(({ shard, core }) =>
-      core.replicas.map(({ incarnation: one, lagEntries }) => ({
-        shard,
-        node: nodeOf(one),
-        lagEntries,
-      })),
-    );
+    return reportFollowers(this.#runners);
   }
 
   /** The operator requests this before it recreates a lost Lease (rule: lease-recreated-by-some). */
@@ -433,9 +410,7 @@ export class ShardHost implements AsyncDisposable {
     const runner = this.#makeRunner(shard, false);
     this.#runners.push(runner);
     this.#splits.add(runner);
-    const shards = this.#runners.length;
-    this.#sessionMemory.shards = shards;
-    this.#logMemory.shardBytes = this.#options.memoryBounds.logBytes / 4 / shards;
+    this.#budgets.divideAmong(this.#runners.length);
     const { totalLoss, replication } = this.#settings;
     runner.setTotalLoss(totalLoss);
     runner.input({ kind: 'settings', ...replication });
@@ -468,7 +443,7 @@ export class ShardHost implements AsyncDisposable {
   #runTurnEnd(): void {
     this.#turnEnds = false;
     if (this.#closed) return;
-    this.#reserve.refresh();
+    this.#budgets.reserve.refresh();
     this.#hasNewLeases = this.#splits.isWaiting && !this.#splits.update();
     if (this.#hasNewLeases) {
       this.#options.scheduler.after(limits.retryMs, () => this.#requestTurnEnd());

@@ -59,7 +59,7 @@ export class History {
     segment.checksums[count] = checksum;
     segment.ends[count] = from + content.length;
     segment.count = count + 1;
-    this.#bytes += keptBytesOf(content.length);
+    this.#bytes += historyBytesOf(content.length);
     this.#last = { epoch, sequence };
   }
 
@@ -154,7 +154,8 @@ const segmentOf = (first: number, entries: number, bytes: Uint8Array): Segment =
   ends: new Uint32Array(entries),
 });
 
-export const keptBytesOf = (contentBytes: number): number => contentBytes + limits.entryBytesExtra;
+export const historyBytesOf = (contentBytes: number): number =>
+  contentBytes + limits.entryBytesExtra;
 
 /** The end of the entry at `index`. For -1, the start of the first one. */
 const endOf = ({ ends }: Segment, index: number): number =>

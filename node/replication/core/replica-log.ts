@@ -8,7 +8,7 @@
  */
 
 import { InvariantError } from './assert.ts';
-import { History, keptBytesOf } from './entry-history.ts';
+import { History, historyBytesOf } from './entry-history.ts';
 import { limits } from './limits.ts';
 import type { LogMemory } from './log-memory.ts';
 import { type LogEntry, type Position, positionText, samePosition, start } from './position.ts';
@@ -100,7 +100,10 @@ export class Log {
   /** Whether the log can forget an entry after this position when it applies the pending ones. */
   canForgetAtCommit({ sequence }: Position): boolean {
     if (sequence >= this.applied.sequence) return false;
-    const added = this.#pending.reduce((sum, { content }) => sum + keptBytesOf(content.length), 0);
+    const added = this.#pending.reduce(
+      (sum, { content }) => sum + historyBytesOf(content.length),
+      0,
+    );
     return this.#history.bytesAfter(sequence) + added > this.#memory.roomFor(this.bytes);
   }
 
