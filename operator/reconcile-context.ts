@@ -136,7 +136,7 @@ export interface Findings {
   readonly rejected: string[];
   /** One sentence for each lost Secret whose content only running nodes still have. */
   readonly lostSecrets: string[];
-  /** The Secret of the nodes is unusable, so they could not start again after a hibernation. */
+  /** The repair of a Secret or of Leases needs the running nodes, so they must not hibernate. */
   needsRunningNodes?: boolean;
   /** One sentence for each user that has no valid password. */
   readonly passwordProblems: string[];

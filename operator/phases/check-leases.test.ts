@@ -148,6 +148,32 @@ describe('Leases that were set back to an older state', () => {
     expect(content()).to.deep.include({ leader, generation: 1 });
   });
 
+  for (const isNoticed of [true, false]) {
+    it(`delay a hibernation until their repair (noticed before: ${isNoticed})`, async () => {
+      const replicas = () => world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas'];
+      const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+      world.editSpec({ persistence, replicationFactor: 3 });
+      await world.settle(60);
+      // The members of this Lease still run, so only their answers show that it is old.
+      const latest = { ...content(), revision: content().revision + 1 };
+      report(latest);
+      if (isNoticed) await world.passMinutes(1);
+      world.editSpec({ hibernate: true });
+      await reconcileTwice();
+      expect(replicas()).to.equal(3);
+      expect(world.reasonOf('Degraded')).to.equal('LeasesOutdated');
+      expect(world.condition('Progressing')?.message).to.contain('hibernate');
+      deleteByAdvice();
+      await reconcileTwice();
+      expect(replicas()).to.equal(3);
+      report(latest, true);
+      await world.reconcile();
+      world.answers.clear();
+      await world.settle();
+      expect(replicas()).to.equal(0);
+    });
+  }
+
   it('are not confused with an old cache', async () => {
     report();
     const view: View = {

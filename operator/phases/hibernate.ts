@@ -11,11 +11,13 @@ import { applyObject, tryWrite } from '../apply-object.ts';
 import { annotationOf, type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
+import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
-import { mayRun } from '../plan/pod-health.ts';
+import { isReady, mayRun } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
+import { checkLeases } from './check-leases.ts';
 import { describeVolumes } from './describe-volumes.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { updateStoppedVolumes } from './manage-volumes.ts';
@@ -30,7 +32,8 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   // No node can start without this Secret, and a person can restore it most easily from a running one.
   const secret = await ensurePeerSecret(context);
   findings.needsRunningNodes =
-    secret === undefined && observed.nodes.some(({ pod }) => mayRun(pod));
+    observed.nodes.some(({ pod }) => mayRun(pod)) &&
+    (secret === undefined || (await needLeasesRepair(context)));
   if (!isHibernating(context)) return false;
   recordStoppedShards(context);
   restartVolumeWaits(context);
@@ -58,6 +61,22 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   };
   await tryWrite(context, set, () => tools.api.replace(resourceTypes.StatefulSet, stopped));
   return true;
+}
+
+/**
+ * True if only the running nodes know the true in-sync sets. After a wake, old or lost Leases could select
+ * old copies (rule: restored-lease-trusted).
+ */
+async function needLeasesRepair(context: Context): Promise<boolean> {
+  const { cluster, observed, findings, tools } = context;
+  if (observed.statefulSet?.spec?.['replicas'] === 0) return false;
+  if (observed.shards.size < observed.shardCount) {
+    // Nodes that are cut off never report the loss, and a hibernation is their repair.
+    return observed.nodes.some(({ pod }) => isReady(pod)) && findCutOffNodes(context).length === 0;
+  }
+  tools.history.planLeaseCheck(cluster.metadata.uid, 0);
+  await checkLeases(context);
+  return findings.outdatedShards.size > 0;
 }
 
 function recordStoppedShards({ cluster, observed, tools }: Context): void {

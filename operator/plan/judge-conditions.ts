@@ -161,7 +161,10 @@ function judgeObstacle(context: Context): NewCondition | undefined {
       findings.apiErrors,
     ].some((names) => names.length > 0)
   ) {
-    return newCondition('Progressing', 'Blocked', specProblemText(context) || undefined);
+    const hibernation = findings.needsRunningNodes
+      ? 'The pods hibernate after you have repaired the fault that Degraded names'
+      : undefined;
+    return newCondition('Progressing', 'Blocked', specProblemText(context) || hibernation);
   }
   if (findings.beingDeleted.length > 0) {
     return newCondition(

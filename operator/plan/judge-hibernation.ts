@@ -10,8 +10,8 @@ import { isTerminating } from './pod-health.ts';
 
 /**
  * True if the pods should stop, or have stopped. Pods without a volume would lose their data, so the
- * operator first replaces them. It also waits for a restore, because that never runs twice, for a lost
- * Secret, and for new volumes in the place of deleted ones.
+ * operator first replaces them. It also waits for a restore, because that never runs twice, for the repair
+ * of Secrets and Leases, and for new volumes in the place of deleted ones.
  */
 export function isHibernating(context: Context): boolean {
   const { cluster, observed, resolved, findings } = context;
