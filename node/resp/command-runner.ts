@@ -114,7 +114,7 @@ export class CommandRunner {
   get #mustWaitForMessages(): boolean {
     const { notifications, pubsub } = this.#context;
     if (this.#client.publishes && pubsub.isFull) return true;
-    return notifications.isOn ? pubsub.hasFullQueues : pubsub.pausesCommands;
+    return pubsub.pausesCommands || (notifications.isOn && pubsub.hasFullQueues);
   }
 
   /**

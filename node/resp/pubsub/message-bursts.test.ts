@@ -8,6 +8,15 @@ const mebibyte = 2 ** 20;
 const messages = 12;
 const script = `local text = string.rep('a', ${mebibyte}) for _ = 1, ${messages} do redis.call('PUBLISH', 'c', text) end`;
 
+async function connectClients(stack: AsyncDisposableStack, port = 0): Promise<RawClient[]> {
+  const clients: RawClient[] = [];
+  for (let count = 0; count < 8; count++) {
+    clients.push(stack.use(await RawClient.connect(port)));
+    await clients[count]?.expect(['PING'], '+PONG\r\n');
+  }
+  return clients;
+}
+
 describe('a burst of messages from scripts', () => {
   for (const port of ['any', 'direct']) {
     it(`is delivered before further scripts run on the port ${port}`, async () => {
@@ -27,14 +36,41 @@ describe('a burst of messages from scripts', () => {
         return hasPublished;
       };
       await using stack = new AsyncDisposableStack();
-      const clients: RawClient[] = [];
-      for (let count = 0; count < 8; count++) {
-        const number = port === 'any' ? (served.ports[0] ?? 0) : node.port;
-        clients.push(stack.use(await RawClient.connect(number)));
-        await clients[count]?.expect(['PING'], '+PONG\r\n');
-      }
+      const clients = await connectClients(stack, port === 'any' ? served.ports[0] : node.port);
       await Promise.all(clients.map((one) => one.expect(['EVAL', script, '1', 'k'], '$-1\r\n')));
       expect(mostBytes).to.be.below((messages + 3) * mebibyte);
     });
+
+    for (const events of ['', 'KEA']) {
+      it(`is committed before further scripts run on the port ${port}, with the events '${events}'`, async () => {
+        const pubsubBounds = { queuedBytesMax: mebibyte, subscriptionBytesMax: mebibyte };
+        const settings = { notifyKeyspaceEvents: events };
+        await using served = await serveAny(1, { shards: 1, pubsubBounds, settings });
+        const node = served.nodes[0] ?? expect.fail('no node');
+        const commits = served.commits[0] ?? expect.fail('no node');
+        commits.setReplicated(0, true);
+        let waiting = 0;
+        let mostWaiting = 0;
+        const { pubsub } = node.services;
+        const publishKept = pubsub.publishKept.bind(pubsub);
+        pubsub.publishKept = (client) => {
+          const hasPublished = publishKept(client);
+          if (hasPublished && ++waiting === 1) void commitSlowly();
+          mostWaiting = Math.max(mostWaiting, waiting);
+          return hasPublished;
+        };
+        async function commitSlowly(): Promise<void> {
+          for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+          waiting = 0;
+          commits.seal(0);
+          commits.resolve(0, 'committed');
+        }
+        await using stack = new AsyncDisposableStack();
+        const clients = await connectClients(stack, port === 'any' ? served.ports[0] : node.port);
+        const writing = `redis.call('INCR', KEYS[1]) redis.call('PUBLISH', 'c', string.rep('a', ${mebibyte}))`;
+        await Promise.all(clients.map((one) => one.expect(['EVAL', writing, '1', 'k'], '$-1\r\n')));
+        expect(mostWaiting).to.equal(1);
+      });
+    }
   }
 });

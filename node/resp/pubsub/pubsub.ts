@@ -70,6 +70,9 @@ const noMemory =
   'OOM this node has no memory for more subscriptions: end some, use another node, or raise the memory limit or clients.subscriptionMebibytes';
 const tooManyPatterns = `ERR the clients of a node may subscribe to ${serverLimits.patternsMax} patterns`;
 
+const bytesOf = ({ channel, message }: Publication): number =>
+  publicationBytes + channel.length + message.length;
+
 /** Divides names into parts of at most `subscriptionsSlice`, which are shorter if the names are long. */
 export function* inSlices(names: Iterable<string>): Generator<readonly string[]> {
   let part: string[] = [];
@@ -108,6 +111,8 @@ export class PubSub {
   readonly #local: LocalSubscribers;
   readonly #mesh: ThreadMesh;
   #hasBurst = false;
+  /** Memory of this thread's messages that wait for a commit. */
+  #uncommittedBytes = 0;
 
   constructor(options: PubSubOptions) {
     const { engine, time, ports } = options;
@@ -170,7 +175,7 @@ export class PubSub {
   /** After a burst of messages, all commands of this thread wait, because any script or transaction can add megabytes. */
   get pausesCommands(): boolean {
     this.#hasBurst &&= this.#isOverloaded;
-    return this.#hasBurst;
+    return this.#hasBurst || this.#uncommittedBytes > this.#options.queuedBytesMax;
   }
 
   get #isOverloaded(): boolean {
@@ -186,15 +191,19 @@ export class PubSub {
     const kept = engine.keptMessages.takeMessages();
     if (kept.length === 0) return false;
     if (client !== undefined) client.publishes = true;
+    const bytes = kept.reduce((sum, publication) => sum + bytesOf(publication), 0);
     let isKept = true;
     const holder = {
       resolved: (outcome: Outcome): void => {
         isKept &&= outcome === 'committed';
-        if (--waiting === 0 && isKept) this.#publishAll(kept);
+        if (--waiting > 0) return;
+        this.#uncommittedBytes -= bytes;
+        if (isKept) this.#publishAll(kept);
       },
     };
     let waiting = batches.hold(holder);
     if (waiting === 0) this.#publishAll(kept);
+    else this.#uncommittedBytes += bytes;
     return true;
   }
 
@@ -322,8 +331,8 @@ export class PubSub {
     this.#local.deliver(publication);
   }
 
-  #count(name: 'queuedBytes' | 'deliveredBytes', { channel, message }: Publication): void {
-    this.#row?.add(name, publicationBytes + channel.length + message.length);
+  #count(name: 'queuedBytes' | 'deliveredBytes', publication: Publication): void {
+    this.#row?.add(name, bytesOf(publication));
   }
 
   // Subscriptions.
