@@ -73,8 +73,8 @@ async function fill(
   let hasBegun = false;
   for await (const part of readParts(call, from, commands.reads)) {
     if (part instanceof Uint8Array) return part;
-    for (let index = 0; index < part.length; index += copiedArgumentsMax) {
-      const some = part.slice(index, index + copiedArgumentsMax);
+    for (let index = 0, count: number = copiedArgumentsMax; index < part.length; ) {
+      const some = part.slice(index, index + count);
       const expiries = commands.adds === 'HSET' ? await readExpiries(call, from, copy, some) : [];
       if (expiries instanceof Uint8Array) return expiries;
       const added = await askLeader(
@@ -83,12 +83,18 @@ async function fill(
         // If this node dies, the copy disappears.
         ...[['PEXPIRE', copy.key, `${unfinishedCopyMs}`], ...expiries, ['EXEC']],
       );
+      if (isTooLong(added) && some.length > 2) {
+        // The first fields of a copy crowd into few pages, and each expiry copies its page. Pairs must stay together.
+        count = Math.ceil(some.length / 4) * 2;
+        continue;
+      }
       const replies = isError(added) ? [added] : [...elementsOf(added)];
       const failed = replies.find(isError);
       if (failed !== undefined) return Buffer.from(failed);
       // A full node can evict the copy, and FLUSHDB removes it, too.
       if (hasBegun && zero.equals(replies[0] ?? zero)) return 'changed';
       hasBegun = true;
+      index += some.length;
     }
   }
   return undefined;
