@@ -118,13 +118,15 @@ export class CopyIndex {
     }
   }
 
-  /** The shard whose complete copy begins first. */
+  /** The shard whose copy begins first. An incomplete one counts, because storing the others again would free no file. */
   get oldest(): number | undefined {
-    let oldest: readonly [number, StoredCopy] | undefined;
-    for (const one of this.copies()) {
-      if (oldest === undefined || one[1].from < oldest[1].from) oldest = one;
+    let oldest: { readonly shard: number; readonly from: number } | undefined;
+    for (const [shard, { complete, begun }] of this.#shards) {
+      const from = (complete ?? begun)?.from;
+      if (from === undefined || shard >= duplicateOffset) continue;
+      if (oldest === undefined || from < oldest.from) oldest = { shard, from };
     }
-    return oldest?.[0];
+    return oldest?.shard;
   }
 
   /** Adds the cost of entries that were just stored or loaded. */

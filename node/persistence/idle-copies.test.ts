@@ -135,6 +135,16 @@ describe('a stored copy that the node does not load', function () {
     expect(opened.warnings).to.deep.equal([]);
   });
 
+  it('lets no other copy be stored again in vain while its first snapshot pauses', async () => {
+    const disk = new FakeDisk();
+    const opened = await openWithBusyShard(disk);
+    opened.volume.beginCopy(idle, firstName, start);
+    await writeBusyShard(opened, 20);
+    const bytes = await logBytesOf(disk, 'data');
+    for (let count = 0; count < 10; count++) await opened.scheduler.advance(limits.syncMs);
+    expect(await logBytesOf(disk, 'data')).to.be.below(bytes + 100);
+  });
+
   it('keeps no file if an earlier process has not completed it', async () => {
     const disk = new FakeDisk();
     const { volume } = await openVolume(disk);

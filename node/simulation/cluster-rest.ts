@@ -1,6 +1,6 @@
 /**
- * The conditions at rest: every shard is served, its in-sync set equals its assignment, and its
- * copies are equal.
+ * The conditions at rest: every shard is served, its in-sync set equals its assignment, its
+ * copies are equal, and no other volume has one.
  */
 
 import { nodeOf } from '../replication/core/identity.ts';
@@ -14,7 +14,10 @@ import { Violation } from './simulation-world.ts';
  * can't repair.
  */
 export const unrest = (cluster: Cluster): string | undefined =>
-  findFirstReason(cluster, (one) => findOutage(cluster, one) ?? findDifference(cluster, one));
+  findFirstReason(
+    cluster,
+    (one) => findOutage(cluster, one) ?? findDifference(cluster, one) ?? findLeftover(cluster, one),
+  );
 
 /** Returns what a cluster lacks whose clients still write. Its copies can differ. */
 export const findMissingRepair = (cluster: Cluster): string | undefined =>
@@ -79,6 +82,17 @@ function findDifference(cluster: Cluster, checker: ShardChecker): string | undef
   // A busy engine can still have to apply the last entries.
   cluster.differing.add(shard);
   return difference;
+}
+
+/** Such a copy would keep all later files of its volume. */
+function findLeftover(cluster: Cluster, { shard }: ShardChecker): string | undefined {
+  if (cluster.volumes === undefined) return undefined;
+  const { assignment = [] } = cluster.store.lease(shard) ?? {};
+  const keeper = cluster.processes.find(
+    ({ self, host }) =>
+      !assignment.includes(nodeOf(self)) && host.replicas()[shard]?.storedCopy?.length,
+  );
+  return keeper && `${keeper.self} is not assigned, but stores a copy`;
 }
 
 const contentOf = ({ engine }: Process, shard: number): string =>

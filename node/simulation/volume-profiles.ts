@@ -24,6 +24,18 @@ export const volumeProfiles = {
     hasVolumes: true,
     restartMs: 600,
   },
+  /** Copies move between volumes, and all processes die together. */
+  'moving-volumes': {
+    ...general,
+    nodes: 4,
+    assigned: [1, 2, 3],
+    faults: {
+      ...{ ...general.faults, move: 0.05, factor: 0.03 },
+      ...{ 'restart-all': 0.02, 'delete-lease': 0 },
+    },
+    hasVolumes: true,
+    restartMs: 600,
+  },
   /** Disks are full or hang. The other nodes go on without them. */
   disks: {
     ...general,

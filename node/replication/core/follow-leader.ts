@@ -33,6 +33,7 @@ import { adoptSplitsOfSnapshot, applySplitsBeforeSnapshot, emitApplied } from '.
 import {
   acknowledgeWhenStored,
   continuesLoadedLog,
+  forgetReleasedCopy,
   hasUnusedLoadedCopy,
   isLogUnconfirmed,
   storeEntries,
@@ -280,7 +281,7 @@ function mergeEntries(
 function receiveSnapshotBegin(
   state: State,
   following: Following,
-  { snapshot, from, splits }: Extract<MessageBody, { kind: 'snapshot-begin' }>,
+  { snapshot, from, splits, isRelease }: Extract<MessageBody, { kind: 'snapshot-begin' }>,
 ): void {
   if (following.snapshot !== undefined && following.snapshot.number >= snapshot) return;
   following.snapshot = { number: snapshot, cuts: 0 };
@@ -292,6 +293,7 @@ function receiveSnapshotBegin(
   state.snapshotAsOf = 0;
   following.reconciledTo = from.sequence;
   emit(state, { kind: 'begin-snapshot', from });
+  if (isRelease) forgetReleasedCopy(state);
   adoptSplitsOfSnapshot(state, splits);
 }
 

@@ -88,7 +88,7 @@ function bodyText(body: MessageBody): string {
     case 'snapshot-begin': {
       const splits = body.splits.map(splitText).join(',');
       const rest = splits === '' ? '' : ` without ${splits}`;
-      return `snapshot ${body.snapshot} from ${positionText(body.from)}${rest}`;
+      return `${body.isRelease ? 'release' : 'snapshot'} ${body.snapshot} from ${positionText(body.from)}${rest}`;
     }
     case 'snapshot-cut':
       return `cut ${body.snapshot} ${body.index} after ${body.after} as of ${body.asOf} ${cutText(body.cut)}`;
@@ -148,11 +148,13 @@ function bodyOf([kind, ...words]: readonly string[]): MessageBody {
     case 'commit':
       return { kind, committed: Number(words[0]) };
     case 'snapshot':
+    case 'release':
       return {
         kind: 'snapshot-begin',
         snapshot: Number(words[0]),
         from: positionOf(words[2]),
         splits: splitsOf(words[4]),
+        ...(kind === 'release' && { isRelease: true }),
       };
     case 'cut': {
       const { content } = contentOf(words[7] ?? '');

@@ -62,6 +62,8 @@ export type MessageBody =
       readonly from: Position;
       /** The shards that were split off from this one. The snapshot doesn't contain their keys. */
       readonly splits: readonly AppliedSplit[];
+      /** No part follows, because the shard no longer needs this replica. */
+      readonly isRelease?: true;
     }
   /**
    * `index` numbers the cuts in the order in which they were taken, from 1. `after` is the cut that

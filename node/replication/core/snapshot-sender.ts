@@ -25,6 +25,8 @@ import { limits } from './limits.ts';
 import type { Position } from './position.ts';
 import type { MessageBody } from './replica-messages.ts';
 
+type SnapshotBegin = Extract<MessageBody, { kind: 'snapshot-begin' }>;
+
 export const notBegun: SendingSnapshot = {
   number: undefined,
   cuts: 0,
@@ -76,7 +78,7 @@ export function sendSnapshot(
 }
 
 /**
- * Frees the memory of a replica that is neither assigned nor a possible member. It drops its copy as
+ * Frees the memory and the volume of a replica that is neither assigned nor a possible member. It drops its copy as
  * for a snapshot, but gets none. A later assignment begins a new snapshot, and all acknowledgements
  * of the old copy are ignored.
  */
@@ -84,9 +86,7 @@ export function releaseCopy(state: State, leadership: Leadership, { to, progress
   // A replica creates its copy for the first message, even if it has no memory for the entries.
   const mayHoldCopy = progress.sentTo >= 0 || progress.sendAfter !== undefined;
   if (progress.isReleased || !mayHoldCopy) return;
-  startSnapshot(state, progress);
-  const { snapshot } = progress;
-  if (snapshot?.partInFlight !== undefined) send(state, to, leadership, snapshot.partInFlight);
+  send(state, to, leadership, { ...startSnapshot(state, progress), isRelease: true });
   progress.snapshot = notBegun;
   progress.isReleased = true;
 }
@@ -232,14 +232,15 @@ const canCatchUpByLog = ({ log, splits }: State, after: Position): boolean =>
 
 const noBytes = new Uint8Array();
 
-function startSnapshot(state: State, progress: Progress): void {
+/** Returns the first message, which is not sent yet. */
+function startSnapshot(state: State, progress: Progress): SnapshotBegin {
   const number = ++state.snapshots;
   const from = state.log.applied;
   progress.lastSnapshotNumber = number;
   progress.held = undefined;
   progress.sendAfter = from;
   progress.sentTo = from.sequence;
-  const partInFlight: MessageBody = {
+  const partInFlight: SnapshotBegin = {
     kind: 'snapshot-begin',
     snapshot: number,
     from,
@@ -248,6 +249,7 @@ function startSnapshot(state: State, progress: Progress): void {
     splits: state.splits.filter(({ at }) => at.sequence > 0),
   };
   progress.snapshot = { ...notBegun, number, partInFlight, resendAtMs: state.nowMs };
+  return partInFlight;
 }
 
 function requestCut(state: State, to: Incarnation, progress: Progress): void {

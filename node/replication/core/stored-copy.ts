@@ -75,6 +75,16 @@ export function forgetStoredCopy(state: State): void {
 }
 
 /**
+ * The volume keeps the old copy until the end of a snapshot, and a release has no end. So that copy would keep all
+ * later files of the log, until the disk is full.
+ */
+export function forgetReleasedCopy(state: State): void {
+  if (!state.options.hasVolume) return;
+  state.storedCopy = [];
+  emit(state, { kind: 'forget-copy' });
+}
+
+/**
  * Somebody has restored an old state of the API server. The set in this Lease proves nothing, and only
  * the operator can compare the copies of all nodes (rule: recover-by-old-lease).
  */

@@ -64,6 +64,7 @@ const bodies: readonly MessageBody[] = [
     from: position(12),
     splits: [{ child: 64, generation: generation(1), firstSlot: 16, at: position(11) }],
   },
+  { kind: 'snapshot-begin', snapshot: 6, from: position(12), splits: [], isRelease: true },
   {
     kind: 'snapshot-cut',
     snapshot: 5,

@@ -85,6 +85,7 @@ function writeBody(
       to.number(1, body.snapshot);
       writePosition(to, 2, body.from);
       for (const split of body.splits) writeSplit(to, split);
+      if (body.isRelease) to.number(4, 1);
       to.close(start);
       break;
     }
@@ -314,15 +315,17 @@ function readSnapshotBegin(from: WireReader): MessageBody {
   let snapshot = 0;
   let at: Position = { epoch: epoch(0), sequence: 0 };
   const splits: AppliedSplit[] = [];
+  let isRelease = false;
   const outer = from.enter();
   while (from.next()) {
     if (from.field === 1) snapshot = from.number();
     else if (from.field === 2) at = readPosition(from);
     else if (from.field === 3) splits.push(readSplit(from));
+    else if (from.field === 4) isRelease = from.number() !== 0;
     else from.skip();
   }
   from.leave(outer);
-  return { kind: 'snapshot-begin', snapshot, from: at, splits };
+  return { kind: 'snapshot-begin', snapshot, from: at, splits, ...(isRelease && { isRelease }) };
 }
 
 function readSplit(from: WireReader): AppliedSplit {
