@@ -46,6 +46,7 @@ describe('a collection whose elements have similar hashes', () => {
     SMISMEMBER: (names) => ['{t}s', ...names, 'absent'],
     HMGET: (names) => ['{t}h', ...names, 'absent'],
     ZMSCORE: (names) => ['{t}z', ...names, 'absent'],
+    HTTL: (names) => ['{t}h', ...fieldsOf([...names, 'absent'])],
     HGETDEL: (names) => ['{t}h', ...fieldsOf(names.slice(1))],
     ZADD: (names) => ['{t}z', 'CH', ...scored(names, 1e6)],
     ZREM: (names) => ['{t}z', ...names.slice(1).reverse()],
@@ -81,16 +82,27 @@ describe('a collection whose elements have similar hashes', () => {
     expectNoLeak(harness);
   });
 
+  it('returns the expiries of any number of fields, which restores and copies need', () => {
+    const harness = makeFilled(crowded);
+    const last = crowded.at(-1) ?? '';
+    run(harness, ['HPEXPIREAT', '{t}h', '2000000', ...fieldsOf([last])]);
+    const reply = run(harness, ['HPEXPIRETIME', '{t}h', ...fieldsOf([...crowded, 'absent', last])]);
+    expect(reply).to.equal(
+      `*${count + 2}\r\n${':-1\r\n'.repeat(count - 1)}:2000000\r\n:-2\r\n:2000000\r\n`,
+    );
+    expectNoLeak(harness);
+  });
+
   it('refuses too many single searches, changes nothing, and accepts fewer', () => {
     const harness = makeFilled(crowded);
     const [first = '', last = ''] = [crowded[0], crowded.at(-1)];
     const repeated = (times: number) => fieldsOf([first, ...Array(times).fill(last)]);
-    for (const words of [['HTTL'], ['HPERSIST'], ['HEXPIRE', '100', 'NX'], ['HGETEX', 'PERSIST']]) {
+    for (const words of [['HPERSIST'], ['HEXPIRE', '100', 'NX'], ['HGETEX', 'PERSIST']]) {
       const command = [words[0] ?? '', '{t}h', ...words.slice(1)];
       expect(run(harness, [...command, ...repeated(8000)]), words[0]).to.match(refused);
       expect(run(harness, ['HTTL', '{t}h', ...repeated(0)])).to.equal('*1\r\n:-1\r\n');
     }
-    expect(run(harness, ['HTTL', '{t}h', ...repeated(499)])).to.match(/^\*500\r/);
+    expect(run(harness, ['HPERSIST', '{t}h', ...repeated(499)])).to.match(/^\*500\r/);
 
     run(harness, ['RPUSH', '{t}l', ...Array(2000).fill('h')]);
     const pattern = `{t}*->${last}`;

@@ -140,7 +140,7 @@ export const engineLimits = {
   /** One walk through a page with a table of items takes about as long as this number of searches. */
   walkSearches: 8,
   /**
-   * Elements of such pages that the searches of one command pass, in up to 100 ms. Smaller: HTTL with 500 fields
+   * Elements of such pages that the searches of one command pass, in up to 100 ms. Smaller: HEXPIRE with 500 fields
    * fails while a client copies a hash with a million fields.
    */
   passedElementsMax: 4_194_304,

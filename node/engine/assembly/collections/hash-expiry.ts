@@ -9,8 +9,7 @@ import { Shard } from '../twin/shard';
 import { endChange, removeElements, tableOfArguments } from './change-elements';
 import { findEntries, putEntries, removeEntries } from './change-pages';
 import { beginCollectionRead, beginCollectionWrite, endCollectionRead, Target, targetOf } from './collection-access';
-import { beginReply, dropReply, endReply, replyArrayHeader } from './collection-reply';
-import { refusesSearches, searchPageOf } from './crowded-pages';
+import { beginReply, endReply, replyArrayHeader } from './collection-reply';
 import {
   CHANGED,
   changeFieldExpiry,
@@ -32,7 +31,7 @@ import {
   SETS_EXPIRY,
 } from './field-options';
 import { replyFields } from './hash';
-import { encodeArgument, encodeArguments, entryAt, freeItems, freeTable, ItemTable } from './item-table';
+import { encodeArguments, entryAt, findEntry, freeItems, freeTable, ItemTable } from './item-table';
 import { itemEnd } from './page';
 import { collectionAt } from './page-records';
 import { touchArguments } from './touch-pages';
@@ -97,26 +96,30 @@ export function fieldTimes(thread: Thread, unit: i64, since: i64): i32 {
   if (started != PROCEED) return started;
   const parsed = parseFields(thread);
   if (parsed != PROCEED) return parsed;
+  const fields = encodeArguments(thread, 4, 1);
+  if (fields == 0) return failOutOfMemory(thread);
+  const table = tableOfArguments(thread, fields, 4, 1);
   const start = thread.out;
-  const room = beginReply(thread, INTEGER_REPLY_BYTES * (thread.argc - 4));
-  if (room != PROCEED) return room;
+  const isFound = changetype<usize>(table) != 0 && findEntries(thread, table, targetOf(thread), WIDTH);
+  const room = isFound ? beginReply(thread, INTEGER_REPLY_BYTES * (thread.argc - 4)) : failOutOfMemory(thread);
+  if (room == PROCEED) replyTimes(thread, table, fields, unit, since);
+  freeTable(thread, table);
+  freeItems(thread, fields);
+  return room == PROCEED ? endCollectionRead(thread, start) : room;
+}
+
+/** `fields`: the encoded arguments, whose elements are in the table. */
+function replyTimes(thread: Thread, table: ItemTable, fields: usize, unit: i64, since: i64): void {
   replyArrayHeader(thread, thread.argc - 4);
-  let touched: u32 = 0;
+  let field = fields;
   for (let index: u32 = 4; index < thread.argc; index++) {
-    if (index >= touched) touched = touchArguments(thread, targetOf(thread), index, thread.argc);
-    const field = refusesSearches(thread) ? 0 : encodeArgument(thread, index);
-    if (field == 0) {
-      dropReply(thread, start);
-      return failOutOfMemory(thread);
-    }
-    const element = searchPageOf(thread, targetOf(thread), WIDTH, field, <u32>(itemEnd(field) - field));
-    freeItems(thread, field);
+    const element = findEntry(table, field, <u32>(itemEnd(field) - field)).found;
     let time: i64 = NO_FIELD;
     if (element != 0 && !isGone(thread, itemEnd(element))) time = expiryOfValue(itemEnd(element));
     // As in Redis, seconds are rounded up.
     replyInteger(thread, time < 0 ? time : (max<i64>(time - since, 1) + unit - 1) / unit);
+    field = itemEnd(field);
   }
-  return endCollectionRead(thread, start);
 }
 
 export function getAndExpireFields(thread: Thread): i32 {
