@@ -88,10 +88,6 @@ export const limits = {
   /** A drain gets this time to evict an empty pod whose room is needed. Then the operator recreates the pod. */
   emptyPodSparedMs: 60_000,
 
-  /** Bounds of passwords, which are those of the nodes (node/access/limits.ts). */
-  passwordBytesMax: 512,
-  passwordsMax: 3,
-
   /**
    * Lifetime of the authority of `tls.mode: Managed`. Shorter: clients must load its successor more
    * often.

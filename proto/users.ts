@@ -26,6 +26,10 @@ export const userLimits = {
   /** Every key of a command is compared with every pattern. */
   patternsMax: 16,
   patternBytesMax: 256,
+  /** Length of a password. Longer: each attempt costs more time. */
+  passwordBytesMax: 512,
+  /** Valid passwords of a user at the same time: the new one, the old one, and a spare one. */
+  passwordsMax: 3,
 } as const;
 
 /** A name is also the name of a file, and a word in `ACL LIST`. */

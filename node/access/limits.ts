@@ -1,9 +1,5 @@
 /** Bounds for users and passwords. Each comment gives the reason for the value. */
 export const accessLimits = {
-  /** Length of a password. Longer: each attempt costs more time. */
-  passwordBytesMax: 512,
-  /** Valid passwords of a user at the same time: the new one, the old one, and a spare one. */
-  passwordsMax: 3,
   /**
    * Wrong passwords that are checked at once for one address and user, and how many more in each
    * second. More: a password can be guessed earlier. Fewer: clients that share the address wait longer

@@ -22,6 +22,7 @@ describe('users of a node', () => {
       [files(''), 'is empty'],
       [files('x'.repeat(513)), 'has more than 512 bytes'],
       [files('a\nb\nc\nd'), 'has more than 3 lines'],
+      [files(Buffer.from([0xff, 0xfe, 0x80]).toString()), 'is no text in UTF-8'],
     ] as const) {
       const { table, problems } = reader.read(settings, given);
       expect(problems).to.deep.equal([
@@ -31,6 +32,13 @@ describe('users of a node', () => {
       directory.update(table);
       expect(logsIn(directory, 'app', 'one')).to.equal(true);
     }
+  });
+
+  it('have no blank password', () => {
+    const { table } = new UserReader().read(settings, files('old\r\n \r\n\t\nnew'));
+    const directory = new UserDirectory(table);
+    const accepted = ['old', ' ', '\t', 'new'].filter((one) => logsIn(directory, 'app', one));
+    expect(accepted).to.deep.equal(['old', 'new']);
   });
 
   it('can have an old and a new password at the same time', () => {

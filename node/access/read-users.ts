@@ -3,9 +3,9 @@
  * or invalid, so a deleted Secret doesn't stop the clients of a running node.
  */
 import { randomBytes } from 'node:crypto';
+import { parsePasswords } from '@r-db/proto/passwords.ts';
 import { defaultUser, parseUsers, type UserRights } from '@r-db/proto/users.ts';
 import type { Settings } from '../config/schema.ts';
-import { accessLimits } from './limits.ts';
 import { digestPassword } from './passwords.ts';
 import type { KnownUser, UserTable } from './user-directory.ts';
 
@@ -32,9 +32,10 @@ export class UserReader {
       if (!isRequired) return { ...rights, digests: [] };
       const isGiven = rights.name === defaultUser && password !== undefined;
       const text = isGiven ? password : files.get(rights.name);
-      const passwords = parsePasswords(text);
+      const passwords = text === undefined ? 'is missing' : parsePasswords(text);
       if (typeof passwords !== 'string') {
-        return { ...rights, digests: passwords.map((one) => digestPassword(this.#key, one)) };
+        const digests = passwords.map((one) => digestPassword(this.#key, Buffer.from(one)));
+        return { ...rights, digests };
       }
       const digests = this.#digests.get(rights.name) ?? [];
       const result = digests.length > 0 ? 'its last password stays valid' : 'it can not log in';
@@ -57,16 +58,4 @@ function rightsIn({ users, password }: AccessSettings): readonly UserRights[] {
   if (typeof parsed === 'string') throw new Error(`RDB_USERS: expected ${parsed}`);
   if (password === undefined || parsed.some(({ name }) => name === defaultUser)) return parsed;
   return [{ name: defaultUser, access: 'Admin', keys: ['*'] }, ...parsed];
-}
-
-/** Each line is a password. Returns a text about the problem if there is no valid one. */
-function parsePasswords(text: string | undefined): readonly Buffer[] | string {
-  if (text === undefined) return 'is missing';
-  const passwords = text.split(/\r?\n/).filter((line) => line !== '');
-  if (passwords.length === 0) return 'is empty';
-  const { passwordsMax, passwordBytesMax } = accessLimits;
-  if (passwords.length > passwordsMax) return `has more than ${passwordsMax} lines`;
-  const bytes = passwords.map((one) => Buffer.from(one));
-  const isLong = bytes.some(({ length }) => length > passwordBytesMax);
-  return isLong ? `has more than ${passwordBytesMax} bytes` : bytes;
 }

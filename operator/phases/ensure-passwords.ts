@@ -3,6 +3,8 @@
  * password.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { parsePasswords } from '@r-db/proto/passwords.ts';
+import { userLimits } from '@r-db/proto/users.ts';
 import { checkOwnership, tryWrite } from '../apply-object.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
@@ -66,11 +68,8 @@ async function findProblem(
   if (secret === undefined) return `${place} is missing: create the Secret with the key ${key}`;
   const text = secret.data?.[key];
   if (text === undefined) return `${place} is missing: the Secret has no key ${key}`;
-  const lines = Buffer.from(text, 'base64').toString('utf8').trim().split(/\r?\n/);
-  const isValid =
-    lines.length <= limits.passwordsMax &&
-    lines.every((line) => line !== '' && Buffer.byteLength(line) <= limits.passwordBytesMax);
-  return isValid
-    ? undefined
-    : `${place} is not valid: key ${key} must contain 1 to ${limits.passwordBytesMax} bytes on each of at most ${limits.passwordsMax} lines`;
+  const passwords = parsePasswords(Buffer.from(text, 'base64').toString('utf8'));
+  if (typeof passwords !== 'string') return undefined;
+  const { passwordBytesMax, passwordsMax } = userLimits;
+  return `${place} ${passwords}: key ${key} must contain 1 to ${passwordBytesMax} bytes of text on each of at most ${passwordsMax} lines`;
 }
