@@ -222,6 +222,21 @@ describe('the plan of a recovery', () => {
     expect(plan([short], late)).to.include({ kind: 'hold', copy: short });
   });
 
+  it('waits for the other nodes if no member has a copy that counts', () => {
+    const newer = copy('demo-0', 9, 1, 'b');
+    for (const [copies, waitMs, afterwards] of [
+      [[newer, short], limits.volumesMs, 'recover'],
+      [assignment, limits.copiesMs, 'lost'],
+    ] as const) {
+      const planAfter = (forMs: number) =>
+        plan(copies, { totalLoss: 'Reset', silentMs: new Map([['demo-2', forMs]]) });
+      const volumes = { nodes: ['demo-2'], hasCopy: afterwards === 'recover', waitMs, afterwards };
+      expect(planAfter(1)).to.deep.equal({ kind: 'wait', forMs: waitMs - 1, volumes });
+      expect(planAfter(waitMs).kind).to.equal(afterwards);
+    }
+    expect(plan([long, short], { silentMs: new Map([['demo-2', 0]]) }).kind).to.equal('recover');
+  });
+
   it('does not trust the set of a Lease that is older than a copy', () => {
     const newer = copy('demo-2', 9, 1, 'b');
     expect(plan([long, short, newer])).to.deep.equal({ kind: 'hold', copy: newer, missing: [] });

@@ -9,6 +9,7 @@
  * - **Only a failing disk has the best copy:** the shard waits for that disk, until a person gives up that copy.
  * - **The Lease is older than a copy:** somebody has restored an old state of the API server. Its set
  *   proves nothing, so only the newest copy of all nodes can continue (rule: recover-by-old-lease).
+ *   Any node can have it, so a shard without a member's copy waits for the volumes of all nodes.
  */
 import { chooseCopy, type StoredCopyName } from '@r-db/proto/choose-copy.ts';
 import { memberText, type ShardLeaseContent, sameMember } from '@r-db/proto/leases.ts';
@@ -105,20 +106,19 @@ function planBestCopy(input: RecoveryInput): Recovery {
   const copy = best ?? newest;
   const waitMs = best !== undefined || isAccepted ? limits.copiesMs : limits.volumesMs;
   // A person can have accepted the loss only in order to continue with the copy of a node that is silent now.
-  const silent = [...(input.silentMs ?? [])].filter(([, forMs]) => forMs < limits.volumesMs);
-  if (isAccepted && copy === undefined && silent.length > 0) {
-    const nodes = [...new Set([...missing, ...silent.map(([node]) => node)])];
-    const forMs = limits.volumesMs - Math.min(...silent.map(([, forMs]) => forMs));
-    return {
-      kind: 'wait',
-      forMs,
-      volumes: { nodes, hasCopy: false, waitMs: limits.volumesMs, afterwards: 'lost' },
-    };
+  if (isAccepted && copy === undefined) {
+    const wait = awaitSilentNodes(input, limits.volumesMs);
+    if (wait !== undefined) return wait;
   }
   if (missing.length > 0 && waitedMs < waitMs) {
-    const afterwards = planBestCopy({ ...input, waitedMs: waitMs }).kind;
+    const afterwards = predictAfterWaits(input);
     const volumes = { nodes: missing, hasCopy: copy !== undefined, waitMs, afterwards };
     return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
+  }
+  // The Lease can be a restored one, and the shard can have moved since. Only the volume of its new node shows that.
+  if (best === undefined && chosen === undefined) {
+    const wait = awaitSilentNodes(input, isOutdated ? waitMs : limits.copiesMs);
+    if (wait !== undefined) return wait;
   }
   if (copy === undefined) {
     return missing.length === 0 || isAccepted || totalLoss === 'Reset'
@@ -131,6 +131,20 @@ function planBestCopy(input: RecoveryInput): Recovery {
   if (isCertain || isAccepted || isChosen) return { kind: 'recover', copy, missing };
   if (totalLoss === 'Hold') return { kind: 'hold', copy, missing };
   return best === undefined && !isOutdated ? { kind: 'lost' } : { kind: 'recover', copy, missing };
+}
+
+const predictAfterWaits = (input: RecoveryInput): Recovery['kind'] =>
+  planBestCopy({ ...input, silentMs: new Map(), waitedMs: Infinity }).kind;
+
+/** Returns undefined if all nodes have reported their volumes, or have been silent for `waitMs`. */
+function awaitSilentNodes(input: RecoveryInput, waitMs: number): Recovery | undefined {
+  const silent = [...(input.silentMs ?? [])].filter(([, forMs]) => forMs < waitMs);
+  if (silent.length === 0) return undefined;
+  const nodes = [...new Set([...unreadVolumes(input), ...silent.map(([node]) => node)])];
+  const hasCopy = sortByPreference(input).length > 0;
+  const afterwards = predictAfterWaits(input);
+  const forMs = waitMs - Math.min(...silent.map(([, forMs]) => forMs));
+  return { kind: 'wait', forMs, volumes: { nodes, hasCopy, waitMs, afterwards } };
 }
 
 /**
