@@ -62,6 +62,34 @@ describe('a local cluster with stored data', function () {
     }
   });
 
+  it('needs no memory for a flushed database when it loads another one', async () => {
+    // Each database has its own shard.
+    const options = {
+      shards: 16,
+      data: folder,
+      memoryLimitBytes: 2 ** 29,
+      memoryBudgetPercent: 13,
+    };
+    const value = Buffer.alloc(500_000);
+    const keys = 100;
+    {
+      await using cluster = await startLocalCluster({ ...options, ports: await freePorts(1) });
+      using stack = new DisposableStack();
+      const client = stack.adopt(new Redis(cluster.ports[0]?.any ?? 0), (one) => one.disconnect());
+      for (const database of [2, 1]) {
+        await client.select(database);
+        for (let index = 0; index < keys; index++) await client.set(`k${index}`, value);
+        await client.save();
+        if (database === 2) await client.flushdb();
+        await client.save();
+      }
+    }
+    await using cluster = await startLocalCluster({ ...options, ports: await freePorts(1) });
+    const response = await fetch(`http://127.0.0.1:${cluster.ports[0]?.metrics}/metrics`);
+    const [, touched] = /kind="touched"\} (\d+)/.exec(await response.text()) ?? [];
+    expect(Number(touched) / (keys * value.length)).to.be.within(1, 1.5);
+  });
+
   it('continues when all nodes are killed, but not their supervisor', async () => {
     await using cluster = await start(2);
     const isWhole = (generation: number) =>

@@ -29,6 +29,8 @@ interface Extent extends StoredCopy {
   cutBytes: number;
   /** The memory that a load of its entries writes, as far as this process has stored or loaded them. */
   replayBytes: number;
+  /** The most memory that its data has used, as far as this process has seen. A load needs that again. */
+  peakBytes: number;
 }
 
 interface ShardCopies {
@@ -59,7 +61,7 @@ export class CopyIndex {
       case 'begin':
       case 'rewrite':
         copies.begun = {
-          ...{ names, from: position, cutBytes: 0, replayBytes: 0 },
+          ...{ names, from: position, cutBytes: 0, replayBytes: 0, peakBytes: 0 },
           isRewrite: kind === 'rewrite',
         };
         break;
@@ -134,6 +136,21 @@ export class CopyIndex {
     const { complete, begun } = this.#copiesOf(shard);
     if (complete !== undefined && begun?.isRewrite !== false) complete.replayBytes += bytes;
     if (begun !== undefined) begun.replayBytes += bytes;
+  }
+
+  /** Records the memory of all copies. Returns by how many bytes each one has shrunk since its peak, by shard. */
+  measureShrinkage(bytesOf: (shard: number) => number): Map<number, number> {
+    const shrinkage = new Map<number, number>();
+    for (const [shard, { complete, begun }] of this.#shards) {
+      if (shard >= duplicateOffset) continue;
+      const bytes = bytesOf(shard);
+      if (begun !== undefined) begun.peakBytes = Math.max(begun.peakBytes, bytes);
+      // The data of a snapshot doesn't belong to the older copy.
+      if (complete === undefined || begun?.isRewrite === false) continue;
+      complete.peakBytes = Math.max(complete.peakBytes, bytes);
+      shrinkage.set(shard, complete.peakBytes - bytes);
+    }
+    return shrinkage;
   }
 
   /** The shards whose entries would take much longer to load than a new copy. */

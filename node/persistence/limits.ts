@@ -67,6 +67,13 @@ export const limits = {
   compactReplayBytesMin: 8 * 2 ** 30,
   /** A large copy waits for this multiple of its length, because its own load takes longer. */
   compactReplayTimes: 128,
+  /**
+   * Copies are also stored again when they have together shrunk by this share of the memory budget. A load can exceed
+   * the budget by as much. Less: removals cause more writes to the disk.
+   */
+  compactShrinkageShare: 1 / 8,
+  /** A load measures the memory of its copies after so many bytes of the log. */
+  loadMeasureBytes: 2 ** 20,
   /** After each part of a copy, a compaction waits for this multiple of the time that it took. */
   compactIdleTimes: 3,
   /** It waits less while the log grows, and not at all when the log is longer by this share. */

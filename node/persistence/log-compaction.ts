@@ -1,7 +1,7 @@
 /**
  * Keeps the log short. When it is long, the copy that begins first is stored again, and the files
  * before all copies are removed. So the log needs no second file format, and no pause.
- * A copy is also stored again if its entries would take long to load.
+ * A copy is also stored again if its entries would take long to load, or much more memory than it uses now.
  */
 
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
@@ -32,10 +32,12 @@ export class LogCompaction {
   /** Call this after each sync. Stores each copy again at most once, until the rest of the log is short. */
   async compact(logBytes: number): Promise<void> {
     const { index, bytesMin, log, moveCopy } = this.#options;
+    this.measureShrinkage();
     if (this.#isRunning) return;
     this.#isRunning = true;
     const roundFrom = log.end;
     try {
+      await this.#rewriteShrunkCopies();
       for (let bytes = logBytes; index.oldest !== undefined; ) {
         const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
         if (excess <= 0) return await this.#rewriteSlowCopy();
@@ -51,6 +53,27 @@ export class LogCompaction {
       }
     } finally {
       this.#isRunning = false;
+    }
+  }
+
+  /** Also call this during a load, because only the log of an earlier process shows its peaks. */
+  measureShrinkage(): ReadonlyMap<number, number> {
+    const { index, source } = this.#options;
+    return index.measureShrinkage((shard) => source.memory?.bytesOf(shard) ?? 0);
+  }
+
+  /**
+   * A load repeats the peak of each shard, possibly after other shards have taken the memory that it freed.
+   * So the node could not load its own data.
+   */
+  async #rewriteShrunkCopies(): Promise<void> {
+    const { budgetBytes = 0 } = this.#options.source.memory ?? {};
+    const largestFirst = [...this.measureShrinkage()].sort(([, left], [, right]) => right - left);
+    let restBytes = largestFirst.reduce((sum, [, bytes]) => sum + bytes, 0);
+    for (const [shard, bytes] of largestFirst) {
+      if (restBytes <= budgetBytes * limits.compactShrinkageShare) return;
+      await this.#rewrite(shard, limits.compactIdleTimes);
+      restBytes -= bytes;
     }
   }
 

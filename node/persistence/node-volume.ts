@@ -323,7 +323,12 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     try {
       await new Promise<void>((resolve) => this.whenWritten(resolve));
       const { disk } = this.#options;
+      let measuredAt = from;
       const end = await readLog(disk, this.#folder, { from, until }, async (header, content) => {
+        if (header.position - measuredAt >= limits.loadMeasureBytes) {
+          measuredAt = header.position;
+          this.#compaction?.measureShrinkage();
+        }
         const shard = header.shard % duplicateOffset;
         const requested = loads.get(shard);
         if (requested === undefined || !isFrameOf(header, shard, requested.copy)) return;

@@ -66,6 +66,37 @@ describe('NodeVolume with a shard that it can store again', () => {
     expect(times.size).to.equal(20);
   });
 
+  it('stores the copies again that have shrunk most, until a load needs little more memory', async () => {
+    const bytes = [30, 30, 30];
+    const rewritten: number[] = [];
+    const storeCopy = (shard: number): void => {
+      opened.volume.beginCopy(shard, firstName, start);
+      opened.volume.endCopy(shard, new Uint8Array(0), 0);
+    };
+    const rewritePart = (shard: number): RewriteStep => {
+      rewritten.push(shard);
+      storeCopy(shard);
+      return 'complete';
+    };
+    const memory = { budgetBytes: 80, bytesOf: (shard: number) => bytes[shard] ?? 0 };
+    const opened: Opened = await openVolume(new FakeDisk(), { source: { rewritePart, memory } });
+    for (const shard of bytes.keys()) storeCopy(shard);
+    for (const [sizes, expected] of [
+      [[30, 30, 30], []],
+      [[25, 25, 30], []],
+      [
+        [25, 21, 0],
+        [2, 1],
+      ],
+      [[25, 50, 0], []],
+    ]) {
+      Object.assign(bytes, sizes);
+      opened.volume.storeEntry(0, entryOf(1, 'change'), 0);
+      await opened.scheduler.advance(3 * limits.syncMs);
+      expect(rewritten.splice(0), `${sizes}`).to.deep.equal(expected);
+    }
+  });
+
   for (const restarts of [false, true]) {
     it(`stores a copy again if its short entries take long to load${restarts ? ', also across restarts' : ''}`, async () => {
       const disk = new FakeDisk();

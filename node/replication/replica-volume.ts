@@ -77,6 +77,8 @@ export interface CopySource {
   rewritePart(shard: number): RewriteStep;
   /** Returns the bytes of memory that a load of these entries writes. A short patch copies its whole value. */
   costOf?(entries: readonly LogEntry[]): number;
+  /** The memory for the data of the node, and the part that the copy of a shard uses now. */
+  readonly memory?: { readonly budgetBytes: number; bytesOf(shard: number): number };
 }
 
 /** `busy`: call it again soon. `none`: this node has no complete copy in memory. */

@@ -217,6 +217,10 @@ export class ShardHost implements AsyncDisposable {
     const source: CopySource = {
       rewritePart: (shard) => this.#runners[shard]?.rewritePart() ?? 'none',
       costOf: (entries) => this.#budgets.reserve.costOf(entries),
+      memory: {
+        budgetBytes: this.#budgets.reserve.budgetBytes,
+        bytesOf: (shard) => this.#options.engine.shardStatistics(shard).bytes,
+      },
     };
     volume.watchDisk((isFailing) => {
       this.#isDiskFailing = isFailing;

@@ -57,6 +57,7 @@ export type ShardEngine = Pick<
   | 'seal'
   | 'splitShard'
   | 'cellsOf'
+  | 'shardStatistics'
   | 'limitContentFormat'
 > &
   ReplicaEngine &

@@ -267,6 +267,12 @@ export class SimulatedEngine implements ShardEngine {
     return false;
   }
 
+  /** A key counts as a large part of the budget, so that volumes store a shard again after few removals. */
+  shardStatistics(shard: number): ReturnType<ShardEngine['shardStatistics']> {
+    const keys = this.data(shard).size;
+    return { keys, bytes: (keys * budgetBytes) / 16, expiring: 0, sequence: 0n };
+  }
+
   memoryStatistics(): ReturnType<ShardEngine['memoryStatistics']> {
     return {
       budget: budgetBytes,

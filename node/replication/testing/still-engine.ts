@@ -13,6 +13,7 @@ export function stillEngine(
     splitShard: () => true,
     limitContentFormat: () => {},
     cellsOf: (shard) => ({ first: shard, end: shard + 1 }),
+    shardStatistics: () => ({ keys: 0, bytes: 0, expiring: 0, sequence: 0n }),
     seal: () => undefined,
     commit: () => true,
     rollback: () => true,
