@@ -80,6 +80,11 @@ export const serverLimits = {
    */
   overloadedQueueTimes: 2,
   /**
+   * How long commands wait for the commit of such a burst. Less: bursts for several slow shards add up.
+   * More: one stuck shard stops all clients of its thread for longer.
+   */
+  uncommittedPauseMs: 1000,
+  /**
    * Subscriptions, as above. The names of keys that clients cache use what subscriptions leave. Smaller: clients can
    * subscribe to fewer channels, and lose cached values earlier.
    */

@@ -26,6 +26,7 @@ import {
 } from './subscriptions.ts';
 import { type MeshPorts, ThreadMesh } from './thread-mesh.ts';
 import type { RoutedPublication } from './thread-messages.ts';
+import { UncommittedMessages } from './uncommitted-messages.ts';
 
 /** Clients of Redis Sentinel connect to the address in a message of this channel, and send their password there. */
 export const sentinelChannel = '+switch-master';
@@ -111,8 +112,7 @@ export class PubSub {
   readonly #local: LocalSubscribers;
   readonly #mesh: ThreadMesh;
   #hasBurst = false;
-  /** Memory of this thread's messages that wait for a commit. */
-  #uncommittedBytes = 0;
+  readonly #uncommitted: UncommittedMessages;
 
   constructor(options: PubSubOptions) {
     const { engine, time, ports } = options;
@@ -120,6 +120,7 @@ export class PubSub {
       time.isOverAfter(steps / stepsOfByte),
     );
     this.#options = options;
+    this.#uncommitted = new UncommittedMessages(options.queuedBytesMax);
     this.interest = interest;
     this.remote = new RemoteSubscribers((steps) => time.isOverAfter(steps / stepsOfByte));
     this.#local = new LocalSubscribers({
@@ -175,7 +176,7 @@ export class PubSub {
   /** After a burst of messages, all commands of this thread wait, because any script or transaction can add megabytes. */
   get pausesCommands(): boolean {
     this.#hasBurst &&= this.#isOverloaded;
-    return this.#hasBurst || this.#uncommittedBytes > this.#options.queuedBytesMax;
+    return this.#hasBurst || this.#uncommitted.isFull;
   }
 
   get #isOverloaded(): boolean {
@@ -191,19 +192,19 @@ export class PubSub {
     const kept = engine.keptMessages.takeMessages();
     if (kept.length === 0) return false;
     if (client !== undefined) client.publishes = true;
-    const bytes = kept.reduce((sum, publication) => sum + bytesOf(publication), 0);
+    let release: (() => void) | undefined;
     let isKept = true;
     const holder = {
       resolved: (outcome: Outcome): void => {
         isKept &&= outcome === 'committed';
         if (--waiting > 0) return;
-        this.#uncommittedBytes -= bytes;
+        release?.();
         if (isKept) this.#publishAll(kept);
       },
     };
     let waiting = batches.hold(holder);
     if (waiting === 0) this.#publishAll(kept);
-    else this.#uncommittedBytes += bytes;
+    else release = this.#uncommitted.addBytes(kept.reduce((sum, one) => sum + bytesOf(one), 0));
     return true;
   }
 
