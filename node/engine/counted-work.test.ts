@@ -172,3 +172,23 @@ describe('a command that repeats a search for each element or key', () => {
     expect(run(harness, readRepeated(40, '0'))).to.match(/^\*40\r/);
   });
 });
+
+describe('descriptions of a stream in a transaction', () => {
+  for (const [created, lines] of [
+    ['CREATE x NAME 0', ['GROUPS x', 'STREAM x FULL']],
+    ['CREATECONSUMER x g NAME', ['CONSUMERS x g', 'STREAM x FULL']],
+  ] as const) {
+    it(`count each result of XGROUP ${created}`, () => {
+      const harness = makeHarness({ reservedBytes: 256 << 20, budgetBytes: 200 << 20 });
+      run(harness, ['XGROUP', 'CREATE', 'x', 'g', '0', 'MKSTREAM']);
+      for (let index = 0; index < 1000; index++) {
+        run(harness, ['XGROUP', ...created.replace('NAME', `${index}`).split(' ')]);
+      }
+      for (const line of lines) {
+        const words = ['XINFO', ...line.split(' ')];
+        expect(runRepeated(harness, words, 2).slice(0, 4), line).to.equal('*2\r\n');
+        expect(runRepeated(harness, words, 40).slice(0, 20), line).to.equal('-ERR a transaction m');
+      }
+    });
+  }
+});

@@ -150,6 +150,7 @@ function replyGroups(thread: Thread, target: Target): i32 {
   const start = thread.out;
   const room = beginReply(thread, <u64>head.groupBytes + <u64>head.groups * FIELDS_BYTES);
   if (room != PROCEED) return room;
+  thread.work += head.groups;
   replyArrayHeader(thread, head.groups);
   const end = target.end - HEAD_BYTES;
   for (let at = groupsAt(target.end); at < end; at += changetype<Group>(at).bytes) {
@@ -181,6 +182,7 @@ function replyConsumers(thread: Thread, target: Target): i32 {
     freeTally(thread, tally);
     return room;
   }
+  thread.work += group.consumers;
   replyArrayHeader(thread, group.consumers);
   let consumer = changetype<Consumer>(consumersOf(group));
   for (let left = group.consumers; left > 0; left--) {
@@ -266,6 +268,7 @@ function replyAll(thread: Thread, target: Target): i32 {
     // Each pending entry is in the list of its group and in that of its consumer.
     const pending = min<u64>(group.pending, most * 2);
     listed += pending * 2 + group.consumers * 4;
+    thread.work += 1 + group.consumers;
     bytes += FIELDS_BYTES + group.nameBytes + <u64>group.consumers * FIELDS_BYTES + group.consumerBytes;
     bytes += <u64>group.pending * 2 * PENDING_REPLY_BYTES + min<u64>(group.pending, most) * longestName(group);
   }
