@@ -1,4 +1,4 @@
-/** Clusters with volumes and `totalLoss: Reset`, whose nodes all stay away for longer than the wait for volumes. */
+/** Clusters with volumes and `totalLoss: Reset`, whose nodes stay away for longer than the wait for volumes. */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
@@ -9,7 +9,7 @@ const { Lease, Secret } = resourceTypes;
 const nodes = ['demo-0', 'demo-1', 'demo-2'];
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
-describe('stored shards while no node runs', () => {
+describe("stored shards while nodes can't start", () => {
   let world: World;
   beforeEach(async () => {
     world = await World.start();
@@ -51,6 +51,38 @@ describe('stored shards while no node runs', () => {
     await world.tools.api.create(Secret, { ...saved, metadata });
     await expectAllData();
   });
+
+  for (const hasLeases of [true, false]) {
+    it(`wait for a changed Secret ${hasLeases ? 'with' : 'without'} their Leases, although other nodes answer`, async () => {
+      world.editSpec({ hibernate: false });
+      await world.settle();
+      const { data } = world.get(Secret, 'demo-peers');
+      const seed = Buffer.from('ee'.repeat(8)).toString('base64');
+      world.edit(Secret, 'demo-peers', (secret) => ({
+        ...secret,
+        data: { ...data, RDB_HASH_SEED: seed },
+      }));
+      // The new process refuses its volume.
+      world.kubernetes.broken.add('demo-1');
+      world.tools.history.recordEndedPod(world.get(resourceTypes.Pod, 'demo-1').metadata.uid ?? '');
+      world.kubernetes.removePod('demo-1');
+      const ownLeases = world
+        .list(Lease)
+        .filter((lease) => /-shard-.*demo-1/.test(JSON.stringify(lease)));
+      for (const lease of hasLeases ? [] : ownLeases) {
+        world.api.objects.delete(Lease, lease as never);
+      }
+      // A new operator knows neither the old Secret nor the in-sync sets.
+      if (!hasLeases) world.restartOperator();
+      await wakeAndWait();
+      expect(world.reasonOf('Degraded')).to.equal('SecretLost');
+      world.edit(Secret, 'demo-peers', (secret) => ({ ...secret, data }));
+      if (!hasLeases) world.restartOperator();
+      world.kubernetes.broken.delete('demo-1');
+      await world.settle();
+      await expectAllData();
+    });
+  }
 
   for (const hasLeases of [true, false]) {
     it(`wait for refused pods ${hasLeases ? 'with' : 'without'} their Leases, also for the later ones`, async () => {

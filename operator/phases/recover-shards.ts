@@ -14,12 +14,14 @@ import { namesText, rangesText } from '../condition-format.ts';
 import { limits } from '../limits.ts';
 import { eachBounded } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
+import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { isNewCluster } from '../plan/current-assignments.ts';
 import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
 import { findReadingNodes } from '../plan/reading-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
+import type { TotalLoss } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { makesClaims, usesVolume } from '../specs/volumes.ts';
 import { reloadLoss, writeShard } from './reload-loss.ts';
@@ -92,6 +94,10 @@ export function restartVolumeWaits({ tools, cluster }: Context): void {
   tools.history.forgetStates(cluster.metadata.uid);
 }
 
+/** A wrong Secret can keep a node from its intact volume. Then `Reset` must not give up that volume. */
+export const policyForVolumes = (context: Context): TotalLoss =>
+  awaitedSecretsText(context) === undefined ? context.resolved.totalLoss : 'Hold';
+
 /** True if nodes have volumes. They can still have some that the spec no longer wants. */
 export const storesCopies = ({ observed, resolved }: Context): boolean =>
   resolved.persistence !== undefined ||
@@ -116,7 +122,7 @@ function planShard(
   loss: Loss,
   { answers, reading, unchangedMs }: VolumeReports,
 ): Recovery {
-  const { observed, resolved, acceptance, cluster, tools, nowMs } = context;
+  const { observed, acceptance, cluster, tools, nowMs } = context;
   const content = observed.shards.get(loss.shard)?.content;
   if (content === undefined) return { kind: 'wait', forMs: 0 };
   const copies = new Map<string, readonly StoredCopyName[]>();
@@ -138,7 +144,7 @@ function planShard(
   const silentMs = new Map(
     silent.map(([node, forMs]) => [node, reading.has(node) ? 0 : Math.min(forMs, lossMs)]),
   );
-  const { totalLoss } = resolved;
+  const totalLoss = policyForVolumes(context);
   const isAccepted = acceptance.shards.has(loss.shard);
   const unread = unreadVolumes({ content, copies });
   // The wait also begins again after a fault that has forced `Hold`.

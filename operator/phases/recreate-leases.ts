@@ -28,7 +28,7 @@ import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
 import { usesVolume } from '../specs/volumes.ts';
-import { restartVolumeWaits, storesCopies } from './recover-shards.ts';
+import { policyForVolumes, restartVolumeWaits, storesCopies } from './recover-shards.ts';
 
 export async function recreateLeases(context: Context): Promise<void> {
   const { findings, observed } = context;
@@ -231,7 +231,7 @@ function isWaitingForVolumes(
     readonly awaited: readonly ObservedNode[];
   },
 ): boolean {
-  const { cluster, tools, nowMs, acceptance, resolved, findings } = context;
+  const { cluster, tools, nowMs, acceptance, findings } = context;
   if (acceptance.shards.has(shard)) return false;
   const unread = awaited.filter(
     ({ name, pod }) =>
@@ -242,7 +242,8 @@ function isWaitingForVolumes(
   // The Lease can be deleted several times, and each new one has a higher epoch.
   const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
   const subject = `${cluster.metadata.uid}/${shard} volumes without a Lease`;
-  const state = `${epoch} lacks ${names}`;
+  const totalLoss = policyForVolumes(context);
+  const state = `${epoch} ${totalLoss} lacks ${names}`;
   const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
   if (unread.length === 0) return false;
   const reports = answers.map(({ member, replica }) => ({
@@ -251,7 +252,7 @@ function isWaitingForVolumes(
   }));
   const reading = findReadingNodes(context, reports);
   if (nowMs - sinceMs >= limits.volumesMs && !names.some((name) => reading.has(name))) {
-    if (resolved.totalLoss === 'Reset') return false;
+    if (totalLoss === 'Reset') return false;
     findings.lostShards.add(shard);
     findings.heldShards.add(shard);
     for (const name of names) findings.missingVolumes.add(name);
