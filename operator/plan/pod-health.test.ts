@@ -28,6 +28,15 @@ describe('the fault of a pending pod', () => {
   });
 });
 
+describe('the fault of a deleted pod that stays', () => {
+  it('names its finalizers', () => {
+    const deletionTimestamp = new Date(0).toISOString();
+    const metadata = { name: 'demo-0', deletionTimestamp, finalizers: ['example.com/hold'] };
+    const { text } = podFault({ apiVersion: 'v1', kind: 'Pod', metadata }, limits.podOverdueMs);
+    expect(text).to.match(/does not end; it has the finalizers example\.com\/hold$/);
+  });
+});
+
 describe('the fault of a pod that has restarted several times, and is not ready', () => {
   it('is no crash loop after its container has run for a minute', () => {
     const state = { running: { startedAt: new Date(0).toISOString() } };

@@ -1,4 +1,5 @@
 /** Describes the health of a pod, from its status. */
+import { namesText } from '../condition-format.ts';
 import type { ContainerStatus, Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { nodeContainer } from '../object-names.ts';
@@ -89,7 +90,10 @@ export function podFault(pod: Pod, nowMs: number): PodFault {
   if (isTerminating(pod)) {
     const overdueMs = Date.parse(pod.metadata.deletionTimestamp ?? '') + limits.podOverdueMs;
     if (nowMs < overdueMs) return { recheckInMs: overdueMs - nowMs };
-    return { text: 'Kubernetes is deleting its pod, but the pod does not end', isOverdue: true };
+    const { finalizers = [] } = pod.metadata;
+    const cause = finalizers.length > 0 ? `; it has the finalizers ${namesText(finalizers)}` : '';
+    const text = `Kubernetes is deleting its pod, but the pod does not end${cause}`;
+    return { text, isOverdue: true };
   }
   const reason = pod.status?.containerStatuses
     ?.map((status) => containerFault(status, nowMs))
