@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
+import { parsedShardLease } from '../parsed-leases.ts';
 import type { Figures } from '../reconcile-context.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
@@ -237,6 +238,31 @@ describe('shards with stored copies', () => {
       await world.settle();
       expect(generations()).to.deep.equal([2, 2, 2, 2, 2, 2]);
       expect(world.eventReasons()).to.include('ShardsRecovered').and.not.include('ShardsReset');
+    });
+  }
+
+  for (const isDeposed of [true, false]) {
+    it(`${isDeposed ? 'ignore' : 'wait for'} a node outside the set that leads ${isDeposed ? 'an earlier' : 'a later'} epoch`, async () => {
+      await start(3);
+      const lease = parsedShardLease(world.get(resourceTypes.Lease, 'demo-shard-0')).content;
+      if (!lease.ok) throw lease.error;
+      const { epoch, revision, inSync } = lease.content;
+      const replica = {
+        ...{ shard: 0, leading: true, epoch: epoch + (isDeposed ? -1 : 1), revision, inSync },
+        ...{ generation: 1, lastEpoch: 0, lastSequence: 0, leaseLost: false },
+      };
+      const { tools } = world;
+      const fetchReplicas: typeof tools.fetchReplicas = async (target) => {
+        const answer = await tools.fetchReplicas(target);
+        if (target.node !== 'demo-2' || answer === undefined) return answer;
+        const replicas = answer.replicas.map((one) =>
+          one.shard === 0 ? { ...one, ...replica } : one,
+        );
+        return { ...answer, replicas };
+      };
+      world.tools = { ...tools, fetchReplicas };
+      await failPower(nodes);
+      expect(generations()[0]).to.equal(isDeposed ? 2 : 1);
     });
   }
 

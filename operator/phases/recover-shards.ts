@@ -129,7 +129,10 @@ function planShard(
   for (const { node, replicas } of answers) {
     const replica = replicas.find(({ shard }) => shard === loss.shard);
     // The operator has not seen the newest Lease yet, or somebody has restored an old one.
-    if (replica?.leading) return { kind: 'wait', forMs: limits.copiesAgainMs };
+    // A deposed leader proves nothing, because it claims its old epoch as long as it is cut off.
+    if (replica?.leading && replica.epoch >= content.epoch) {
+      return { kind: 'wait', forMs: limits.copiesAgainMs };
+    }
     if (replica?.storedCopy !== undefined) copies.set(node, replica.storedCopy);
   }
   // An earlier loss proves nothing about this one, and a node that has answered is there.
