@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { type Harness, makeHarness, run } from '../engine/testing/engine-harness.ts';
+import { caughtValue } from './lua/lua-operators.ts';
 import { usedSteps } from './lua/lua-state.ts';
 import { ScriptRunner } from './script-runner.ts';
 import { makeScriptMemory } from './shared-scripts.ts';
@@ -197,6 +198,23 @@ describe('hostile scripts', () => {
     for (const _ of [1, 2]) {
       expect(evaluate(script)).to.match(/^\*2\r\n:201\r\n.*C stack overflow/s);
     }
+  });
+
+  it('can catch the error of a regular expression that finds the stack full', () => {
+    const errors: unknown[] = [];
+    // The libraries have compiled their own expressions in earlier tests.
+    const uncompiled = /^(?:end|of)+ the stack$/;
+    function matchAtEachDepth(): void {
+      try {
+        matchAtEachDepth();
+      } catch (error) {
+        errors[errors.length] = error;
+        uncompiled.test('end');
+      }
+    }
+    matchAtEachDepth();
+    expect(errors.some((error) => error instanceof SyntaxError)).to.equal(true);
+    for (const error of errors) expect(caughtValue(error)).to.match(/: stack overflow$/);
   });
 
   it('gain no memory with a length that is negative or no number', () => {

@@ -159,7 +159,8 @@ export function throwArgument(index: number, name: string, problem: string): nev
   throwError(`bad argument #${index} to '${name}' (${problem})`);
 }
 
-/** As JavaScript reports that the stack is full. */
+/** V8 reports a full stack as a SyntaxError if it notices that while it compiles a regular expression. */
 export function isStackOverflow(error: unknown): boolean {
+  if (error instanceof SyntaxError) return error.message.endsWith(': Stack overflow');
   return error instanceof RangeError && error.message.includes('call stack');
 }
