@@ -15,7 +15,7 @@ import { isHibernating } from '../plan/judge-hibernation.ts';
 import { isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
 import { startPatienceMs } from '../plan/start-progress.ts';
-import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
 import { adviseOnDamage, explainClaim } from './explain-claim.ts';
 
 export async function diagnoseNodes(context: Context): Promise<void> {
@@ -65,18 +65,25 @@ function missingNodes(context: Context): ObservedNode[] {
   });
 }
 
-const heldText = 'the operator starts none while the spec is paused or invalid';
+/** Returns why the operator doesn't raise the number of pods, or undefined if it does. */
+function explainHold({ cluster, resolved, findings }: Context): string | undefined {
+  if (cluster.spec.paused || resolved.problems.length > 0) {
+    return 'the operator starts none while the spec is paused or invalid';
+  }
+  return isBlocked(findings) ? 'the operator starts none while it is blocked' : undefined;
+}
 
 async function explainMissingPods(
-  { observed, cluster, resolved, tools, findings, nowMs }: Context,
+  context: Context,
   missing: readonly ObservedNode[],
 ): Promise<void> {
+  const { observed, cluster, tools, findings, nowMs } = context;
   const { namespace, name } = keyOf(observed.statefulSet ?? cluster);
   const warnings = await tools.listWarnings({ kind: 'StatefulSet', namespace, name });
   const recent = warnings.filter(
     (one) => nowMs - one.lastMs < limits.warningAgeMaxMs && !hasRunSince(observed.nodes, one),
   );
-  const isHeld = cluster.spec.paused || resolved.problems.length > 0;
+  const hold = explainHold(context);
   const replicas = Number(observed.statefulSet?.spec?.['replicas']);
   for (const node of missing) {
     // The controller may not try to create other pods after the first refusal.
@@ -84,7 +91,7 @@ async function explainMissingPods(
     const warning = own ?? recent[0];
     const refusal =
       warning === undefined ? 'its StatefulSet gives no reason' : refusalText(warning);
-    const reason = isHeld && node.ordinal >= replicas ? heldText : refusal;
+    const reason = node.ordinal >= replicas ? (hold ?? refusal) : refusal;
     findings.nodeFaults.set(node.name, { reason: 'PodsNotCreated', text: `no pod: ${reason}` });
   }
   requestRecheck(findings, limits.podRetryMs);

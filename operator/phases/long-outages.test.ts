@@ -47,6 +47,7 @@ describe("stored shards while nodes can't start", () => {
     for (const secret of world.list(Secret)) world.api.objects.delete(Secret, secret as never);
     world.restartOperator();
     await wakeAndWait();
+    expect(world.condition('Degraded')?.message).to.contain('no pod: the operator starts none');
     const { resourceVersion: _1, uid: _2, ...metadata } = saved.metadata;
     await world.tools.api.create(Secret, { ...saved, metadata });
     await expectAllData();
