@@ -6,25 +6,14 @@ import { MemoryLeases } from '@r-db/leases/memory-leases.ts';
 import { annotationNames } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { NodeVolume } from '../persistence/node-volume.ts';
+import type { NodeVolume } from '../persistence/node-volume.ts';
 import { logBytesOf, readStoredCopies } from '../persistence/stored-copies.ts';
 import { FakeDisk } from '../persistence/testing/fake-disk.ts';
 import { firstName } from '../persistence/testing/open-volume.ts';
 import { start } from './core/position.ts';
 import { EngineNode, identity } from './testing/engine-node.ts';
+import { fileBytes, makeVolume } from './testing/fake-volume.ts';
 import { newContent, storeShardLease } from './testing/stored-lease.ts';
-
-const fileBytes = 20_000;
-
-function makeVolume(disk: FakeDisk): NodeVolume {
-  const ignore = (): void => {};
-  return new NodeVolume({
-    ...{ folder: 'data', owner: { node: 'demo-1', hashSeed: 'ab' }, disk },
-    ...{ scheduler: realScheduler, onWarning: ignore, onFailure: ignore },
-    lock: async () => ({ [Symbol.dispose]: ignore }),
-    sizes: { fileBytes, compactBytesMin: 3 * fileBytes },
-  });
-}
 
 /** Each new copy replaces the last one, so only the last file is needed. */
 async function storeOtherShard(volume: NodeVolume): Promise<void> {

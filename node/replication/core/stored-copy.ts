@@ -144,13 +144,7 @@ export const hasUnusedLoadedCopy = ({ data }: State): boolean =>
  * names the copy that continues.
  */
 export function proposeRecovery(state: State, lease: CurrentLease): Intent | undefined {
-  const { storedCopy } = state;
-  const { recoverFrom } = lease;
-  const continues =
-    recoverFrom === undefined
-      ? belongsToSet(storedCopy, lease)
-      : storedCopy.some((name) => name.incarnation === recoverFrom);
-  if (!continues) return undefined;
+  if (!isChosenCopy(state, lease)) return undefined;
   const generation = nextGeneration(lease.generation);
   const { self } = state.options;
   const epoch = nextEpoch(lease.epoch);
@@ -160,4 +154,13 @@ export function proposeRecovery(state: State, lease: CurrentLease): Intent | und
     data: generation,
     loads: true,
   };
+}
+
+function isChosenCopy({ storedCopy, options }: State, lease: CurrentLease): boolean {
+  const { recoverFrom } = lease;
+  if (recoverFrom === undefined) return belongsToSet(storedCopy, lease);
+  // `storedCopy` lacks the copy that this process has written. If it is a member, it counts as ended,
+  // and another process has reported its volume (rule: recover-while-member-lives).
+  if (recoverFrom === options.self) return !lease.inSync.includes(options.self);
+  return storedCopy.some((name) => name.incarnation === recoverFrom);
 }
