@@ -174,6 +174,22 @@ describe('Leases that were set back to an older state', () => {
     });
   }
 
+  it('delay a hibernation although one round of answers is missing', async () => {
+    const replicas = () => world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas'];
+    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+    world.editSpec({ persistence, replicationFactor: 3 });
+    await world.settle(60);
+    report({ ...content(), revision: content().revision + 1 });
+    world.editSpec({ hibernate: true });
+    await reconcileTwice();
+    expect(world.reasonOf('Degraded')).to.equal('LeasesOutdated');
+    expect(replicas()).to.equal(3);
+    world.answers.clear();
+    world.silent = true;
+    await world.reconcile();
+    expect(replicas()).to.equal(3);
+  });
+
   it('are not confused with an old cache', async () => {
     report();
     const view: View = {

@@ -9,12 +9,13 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { shardsMax } from '@r-db/proto/limits.ts';
 import { applyObject, tryWrite } from '../apply-object.ts';
 import { annotationOf, type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
+import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
 import { isReady, mayRun } from '../plan/pod-health.ts';
-import type { Context } from '../reconcile-context.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
 import { checkLeases } from './check-leases.ts';
@@ -76,7 +77,19 @@ async function needLeasesRepair(context: Context): Promise<boolean> {
   }
   tools.history.planLeaseCheck(cluster.metadata.uid, 0);
   await checkLeases(context);
-  return findings.outdatedShards.size > 0;
+  return findings.outdatedShards.size > 0 || awaitsSilentNodes(context);
+}
+
+/** One missing answer must not hide an old Lease. The wait has a limit, because a policy can block all answers. */
+function awaitsSilentNodes({ cluster, findings, tools, nowMs }: Context): boolean {
+  const { uid, generation } = cluster.metadata;
+  const fact = `${uid}/${generation} has silent nodes before its hibernation`;
+  if (findings.silentNodes.size === 0) {
+    tools.history.forgetFact(fact);
+    return false;
+  }
+  requestRecheck(findings, limits.failoverSettledMs);
+  return nowMs - tools.history.firstNoticedMs(fact, nowMs) < limits.unhealthyAfterMs;
 }
 
 function recordStoppedShards({ cluster, observed, tools }: Context): void {
