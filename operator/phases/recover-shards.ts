@@ -14,16 +14,14 @@ import { namesText, rangesText } from '../condition-format.ts';
 import { limits } from '../limits.ts';
 import { eachBounded } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
-import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { isNewCluster } from '../plan/current-assignments.ts';
 import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
+import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
 import { findReadingNodes } from '../plan/reading-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
-import type { TotalLoss } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
-import { makesClaims, usesVolume } from '../specs/volumes.ts';
 import { reloadLoss, writeShard } from './reload-loss.ts';
 import { decideRestart } from './restart-lost-shards.ts';
 
@@ -94,16 +92,6 @@ export function restartVolumeWaits({ tools, cluster }: Context): void {
   tools.history.forgetStates(cluster.metadata.uid);
 }
 
-/** A wrong Secret can keep a node from its intact volume. Then `Reset` must not give up that volume. */
-export const policyForVolumes = (context: Context): TotalLoss =>
-  awaitedSecretsText(context) === undefined ? context.resolved.totalLoss : 'Hold';
-
-/** True if nodes have volumes. They can still have some that the spec no longer wants. */
-export const storesCopies = ({ observed, resolved }: Context): boolean =>
-  resolved.persistence !== undefined ||
-  makesClaims(observed.statefulSet) ||
-  observed.nodes.some(({ pod }) => usesVolume(pod?.spec));
-
 /** Each node has one entry in the history, which has no room for all pairs of nodes and shards. */
 function measureReports(context: Context, answers: readonly NodeReplicas[]): Map<string, number> {
   const { observed, cluster, tools, nowMs } = context;
@@ -142,15 +130,15 @@ function planShard(
     const key = `${cluster.metadata.uid}/${loss.shard} ${subject}`;
     return nowMs - tools.history.unchangedSinceMs(key, `${lost} ${state}`, nowMs);
   };
-  const lossMs = measureMs('loss', '');
+  // The waits also begin again after a fault that has forced `Hold`.
+  const totalLoss = policyForLoss(context);
+  const lossMs = measureMs('loss', totalLoss);
   const silent = [...unchangedMs].filter(([node]) => !copies.has(node));
   const silentMs = new Map(
     silent.map(([node, forMs]) => [node, reading.has(node) ? 0 : Math.min(forMs, lossMs)]),
   );
-  const totalLoss = policyForVolumes(context);
   const isAccepted = acceptance.shards.has(loss.shard);
   const unread = unreadVolumes({ content, copies });
-  // The wait also begins again after a fault that has forced `Hold`.
   const waitedMs = measureMs('volumes', `${totalLoss} lacks ${unread}`);
   const recovery = planRecovery({
     ...{ content, copies, silentMs, totalLoss },

@@ -12,6 +12,7 @@ import { limitRefusals, recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import { type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
+import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
   findForkedLeader,
@@ -28,7 +29,7 @@ import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
 import { usesVolume } from '../specs/volumes.ts';
-import { policyForVolumes, restartVolumeWaits, storesCopies } from './recover-shards.ts';
+import { restartVolumeWaits } from './recover-shards.ts';
 
 export async function recreateLeases(context: Context): Promise<void> {
   const { findings, observed } = context;
@@ -123,7 +124,7 @@ async function recreateLease(
   replies: readonly (NodeReplicas | undefined)[],
   mayCreate: () => boolean,
 ): Promise<void> {
-  const { cluster, tools, findings, resolved, acceptance, observed } = context;
+  const { cluster, tools, findings, acceptance, observed } = context;
   const split = observed.splits[shard - cluster.spec.shards];
   const state = split && stateOfSplit(replies, shard);
   // The next answers will show whether the split was committed.
@@ -147,7 +148,7 @@ async function recreateLease(
   const isEmpty = recreated.isLost && recreated.inSync.length === 0;
   // The phase `recoverShards` can still need the acceptance of a person.
   if (recreated.isLost && !isEmpty) findings.lostShards.add(shard);
-  if (isEmpty && resolved.totalLoss === 'Hold' && !acceptance.shards.has(shard)) {
+  if (isEmpty && policyForLoss(context) === 'Hold' && !acceptance.shards.has(shard)) {
     findings.lostShards.add(shard);
     findings.heldShards.add(shard);
     return;
@@ -242,7 +243,7 @@ function isWaitingForVolumes(
   // The Lease can be deleted several times, and each new one has a higher epoch.
   const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
   const subject = `${cluster.metadata.uid}/${shard} volumes without a Lease`;
-  const totalLoss = policyForVolumes(context);
+  const totalLoss = policyForLoss(context);
   const state = `${epoch} ${totalLoss} lacks ${names}`;
   const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
   if (unread.length === 0) return false;

@@ -11,6 +11,7 @@ import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed } from '../observe-cluster.ts';
+import { policyForLoss } from '../plan/loss-policy.ts';
 import { findLosses, type Loss, lossOf } from '../plan/lost-shards.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { fetchReplicasOf } from '../query-node.ts';
@@ -122,12 +123,12 @@ async function removeLostLeader({ observed, tools, cluster, nowMs }: Context, sh
  * loss.
  */
 export function decideRestart(context: Context, loss: Loss): 'now' | 'later' | 'held' {
-  const { acceptance, resolved, nowMs } = context;
+  const { acceptance, nowMs } = context;
   if (acceptance.shards.has(loss.shard)) return 'now';
   if (loss.nodes.every((node) => isReplacement(context, node))) {
     return loss.cause === 'PodVanished' ? decideByTime(loss, nowMs) : 'now';
   }
-  return resolved.totalLoss === 'Hold' ? 'held' : decideByTime(loss, nowMs);
+  return policyForLoss(context) === 'Hold' ? 'held' : decideByTime(loss, nowMs);
 }
 
 function decideByTime(loss: Loss, nowMs: number): 'now' | 'later' {

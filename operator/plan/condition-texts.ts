@@ -6,6 +6,7 @@ import { annotations, objectNames, selectorText } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
+import { policyForLoss } from './loss-policy.ts';
 import type { AwaitedVolumes } from './plan-recovery.ts';
 import { isReady, isTerminating, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
 import { neededNodes } from './remaining-nodes.ts';
@@ -83,6 +84,9 @@ export function heldText(context: Context): string {
     texts.push(
       'Only a fault of the spec or the API server holds these shards. After its end, totalLoss: Reset applies again',
     );
+  }
+  if (totalLoss === 'Reset' && policyForLoss(context) === 'Hold') {
+    texts.push(`totalLoss: Reset applies again when ${awaitedSecretsText(context)}`);
   }
   if (heldCopies.size > 0) {
     const shards = rangesText([...heldCopies.keys()]);

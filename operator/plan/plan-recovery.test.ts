@@ -224,9 +224,10 @@ describe('the plan of a recovery', () => {
 
   it('waits for the other nodes if no member has a copy that counts', () => {
     const newer = copy('demo-0', 9, 1, 'b');
-    for (const [copies, waitMs, afterwards] of [
-      [[newer, short], limits.volumesMs, 'recover'],
-      [assignment, limits.copiesMs, 'lost'],
+    const waitMs = limits.volumesMs;
+    for (const [copies, afterwards] of [
+      [[newer, short], 'recover'],
+      [assignment, 'lost'],
     ] as const) {
       const planAfter = (forMs: number) =>
         plan(copies, { totalLoss: 'Reset', silentMs: new Map([['demo-2', forMs]]) });

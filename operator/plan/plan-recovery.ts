@@ -116,8 +116,8 @@ function planBestCopy(input: RecoveryInput): Recovery {
     return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
   }
   // The Lease can be a restored one, and the shard can have moved since. Only the volume of its new node shows that.
-  if (best === undefined && chosen === undefined) {
-    const wait = awaitSilentNodes(input, isOutdated ? waitMs : limits.copiesMs);
+  if ((best === undefined || hasMemberWithoutCopy(input)) && chosen === undefined) {
+    const wait = awaitSilentNodes(input, waitMs);
     if (wait !== undefined) return wait;
   }
   if (copy === undefined) {
@@ -132,6 +132,10 @@ function planBestCopy(input: RecoveryInput): Recovery {
   if (totalLoss === 'Hold') return { kind: 'hold', copy, missing };
   return best === undefined && !isOutdated ? { kind: 'lost' } : { kind: 'recover', copy, missing };
 }
+
+/** Such a member has lost its volume, or was released after the time of this Lease. */
+const hasMemberWithoutCopy = ({ content, copies }: RecoveryInput): boolean =>
+  content.inSync.some(({ node }) => copies.get(node)?.length === 0);
 
 const predictAfterWaits = (input: RecoveryInput): Recovery['kind'] =>
   planBestCopy({ ...input, silentMs: new Map(), waitedMs: Infinity }).kind;

@@ -36,7 +36,8 @@ export function planStoredLease(
     const ofMembers = copies.filter(({ member }) => members.some((one) => sameMember(one, member)));
     const generations = ofMembers.map(({ generation }) => generation);
     const generation = Math.max(lastKnown?.generation ?? 1, ...generations);
-    return { epoch, generation, inSync: members, isSetKnown: true };
+    // The known set can come from a restored Lease. Without a copy of a member, any node can have the data.
+    return { epoch, generation, inSync: members, isSetKnown: ofMembers.length > 0 };
   }
   const generation = newest?.generation ?? 1;
   const writers = copies

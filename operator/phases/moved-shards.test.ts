@@ -1,0 +1,132 @@
+/** A shard has moved, all pods have restarted, and its old Lease is restored. The new node starts a moment later. */
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import { defaultSpec, World } from '../testing/world.ts';
+
+const { Lease } = resourceTypes;
+const name = 'demo-shard-0';
+const nodes = ['demo-0', 'demo-1', 'demo-2'];
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+
+describe('a stored shard that has moved since its restored Lease', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  async function restoreAfterMove(totalLoss: 'Hold' | 'Reset', replicationFactor: number) {
+    const failover = { ...defaultSpec.failover, totalLoss };
+    world.create({ shards: 1, replicationFactor, persistence, failover });
+    await world.settle();
+    const { kubernetes } = world;
+    const saved = world.get(Lease, name);
+    const [old = []] = world.listInSync();
+    const target = nodes.find((node) => !old.includes(node)) ?? '';
+    world.edit(Lease, name, (lease) => {
+      const annotations = { ...lease.metadata.annotations, 'rdb.dev/assignment': target };
+      return { ...lease, metadata: { ...lease.metadata, annotations } };
+    });
+    for (let write = 0; write < 10; write++) kubernetes.act();
+    expect(world.listInSync()).to.deep.equal([[target]]);
+    for (const node of nodes) kubernetes.breakPod(node);
+    const start = (node: string): void => {
+      kubernetes.broken.delete(node);
+      kubernetes.restartContainer(node);
+    };
+    world.edit(Lease, name, (lease) => ({
+      ...{ ...lease, spec: saved.spec },
+      metadata: { ...lease.metadata, annotations: saved.metadata.annotations },
+    }));
+    return { old, target, start };
+  }
+
+  for (const [isDeleted, isLate] of [
+    [false, true],
+    [true, false],
+    [true, true],
+  ]) {
+    it(`keeps its data with Reset (Lease deleted: ${isDeleted}, new node late: ${isLate})`, async () => {
+      const { old, target, start } = await restoreAfterMove('Reset', 1);
+      const { kubernetes } = world;
+      // The leader has released the old copy.
+      for (const node of old) kubernetes.copies.deleteVolume(node);
+      // Only the operator decides here.
+      kubernetes.nodesAct = false;
+      for (const node of nodes) if (node !== target || !isLate) start(node);
+      if (!isDeleted || isLate) await world.reconcile();
+      if (isDeleted) world.api.objects.delete(Lease, world.get(Lease, name) as never);
+      await world.settle();
+      world.offsetMs += 5_000;
+      if (isLate) start(target);
+      await world.passMinutes(2);
+      kubernetes.nodesAct = true;
+      await world.passMinutes(1);
+      expect(kubernetes.copies.losses, world.eventReasons().join()).to.deep.equal([]);
+      expect(world.eventReasons()).to.include('ShardsRecovered');
+    });
+  }
+
+  it('keeps its data with Reset if its Lease is deleted while the new node reads its volume', async () => {
+    const { old, target, start } = await restoreAfterMove('Reset', 1);
+    const { kubernetes, tools } = world;
+    for (const node of old) kubernetes.copies.deleteVolume(node);
+    kubernetes.nodesAct = false;
+    const fetchReplicas: typeof tools.fetchReplicas = async (asked) => {
+      const answer = await tools.fetchReplicas(asked);
+      if (asked.node !== target || answer === undefined) return answer;
+      return { ...answer, replicas: answer.replicas.map(({ storedCopy: _, ...one }) => one) };
+    };
+    world.tools = { ...tools, fetchReplicas };
+    for (const node of nodes) start(node);
+    await world.reconcile();
+    world.api.objects.delete(Lease, world.get(Lease, name) as never);
+    await world.settle();
+    world.tools = tools;
+    await world.passMinutes(2);
+    kubernetes.nodesAct = true;
+    await world.passMinutes(1);
+    expect(kubernetes.copies.losses, world.eventReasons().join()).to.deep.equal([]);
+  });
+
+  for (const totalLoss of ['Hold', 'Reset'] as const) {
+    it(`waits with ${totalLoss} while a changed Secret keeps the new node away`, async () => {
+      const { old, target, start } = await restoreAfterMove(totalLoss, 1);
+      const { kubernetes } = world;
+      for (const node of old) kubernetes.copies.deleteVolume(node);
+      kubernetes.nodesAct = false;
+      for (const node of nodes) if (node !== target) start(node);
+      const { data } = world.get(resourceTypes.Secret, 'demo-peers');
+      const seed = Buffer.from('ee'.repeat(8)).toString('base64');
+      world.edit(resourceTypes.Secret, 'demo-peers', (secret) => ({
+        ...secret,
+        data: { ...secret.data, RDB_HASH_SEED: seed },
+      }));
+      await world.passMinutes(12);
+      expect(world.get(Lease, name).metadata.annotations?.['rdb.dev/generation']).to.equal('1');
+      const message = world.condition('Degraded')?.message ?? '';
+      expect(message.includes('Reset applies again'), message).to.equal(totalLoss === 'Reset');
+
+      // Kubernetes waits for up to five minutes before it starts a crashed container again.
+      world.edit(resourceTypes.Secret, 'demo-peers', (secret) => ({ ...secret, data }));
+      await world.passMinutes(5);
+      expect(world.get(Lease, name).metadata.annotations?.['rdb.dev/generation']).to.equal('1');
+    });
+  }
+
+  for (const isLate of [false, true]) {
+    it(`keeps its data with Hold, if one old member has kept its copy (new node late: ${isLate})`, async () => {
+      const { old, target, start } = await restoreAfterMove('Hold', 2);
+      const { kubernetes } = world;
+      // The first old member was released. The second one was away, and has kept its copy.
+      kubernetes.copies.deleteVolume(old[0] ?? '');
+      for (const node of nodes) if (node !== target || !isLate) start(node);
+      await world.settle();
+      world.offsetMs += 5_000;
+      if (isLate) start(target);
+      await world.passMinutes(2);
+      expect(kubernetes.copies.losses, world.eventReasons().join()).to.deep.equal([]);
+    });
+  }
+});
