@@ -42,8 +42,11 @@ export class LoginLimiter {
   }
 }
 
-const keyOf = (address: string, user: string): string =>
-  `${address} ${crc32(user) % accessLimits.countersPerAddress}`;
+function keyOf(address: string, user: string): string {
+  // The ports for Redis and gRPC write the same address in different ways.
+  const host = address.replace(/^::ffff:|[[\]]/g, '');
+  return `${host} ${crc32(user) % accessLimits.countersPerAddress}`;
+}
 
 function countNow({ count, atMs }: Failures, nowMs: number): number {
   return Math.max(0, count - ((nowMs - atMs) / 1000) * accessLimits.failuresPerSecond);

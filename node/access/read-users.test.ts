@@ -104,6 +104,19 @@ describe('users of a node', () => {
     expect(logIn('right', 'a', 1001)).to.equal('in');
   });
 
+  for (const [ofRedis, ofGrpc] of [
+    ['10.0.0.1', '::ffff:10.0.0.1'],
+    ['[fd00::1]', 'fd00::1'],
+  ] as const) {
+    it(`counts the wrong passwords from ${ofRedis} and ${ofGrpc} together`, () => {
+      const directory = new UserDirectory(new UserReader().read(settings, files('right')).table);
+      const guess = (count: number, address: string) =>
+        directory.logIn({ name: 'app', password: Buffer.from(`${count}`), address, nowMs: 0 });
+      for (let count = 0; count < 20; count++) guess(count, ofRedis);
+      expect(guess(20, ofGrpc)).to.equal('too-many');
+    });
+  }
+
   it('limits wrong passwords also if the client tries thousands of other names', () => {
     const directory = new UserDirectory(new UserReader().read(settings, files('right')).table);
     let count = 0;
