@@ -54,7 +54,7 @@ const kill: Subcommand = {
   name: 'KILL',
   arity: 2,
   usage: '',
-  help: ['Kill the currently executing Lua script.'],
+  help: ['Always replies NOTBUSY, because scripts end by themselves at their limit of time.'],
   run: ({ reply }) => reply.error('NOTBUSY No scripts in execution right now.'),
 };
 
