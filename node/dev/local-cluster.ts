@@ -87,7 +87,14 @@ export class LocalCluster implements AsyncDisposable {
     const stored =
       options.data === undefined
         ? undefined
-        : ending.use(await StoredCluster.open({ folder: options.data, nodes: nodeNames, shards }));
+        : ending.use(
+            await StoredCluster.open({
+              folder: options.data,
+              nodes: nodeNames,
+              shards,
+              replicationFactor,
+            }),
+          );
     const leases = new MemoryLeases({
       scheduler: realScheduler,
       ...(stored && { beforeStore: (lease) => stored.recordLease(cluster, lease) }),

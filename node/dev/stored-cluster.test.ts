@@ -118,7 +118,8 @@ describe('a local cluster with stored data', function () {
       const client = new Redis(cluster.ports[0]?.any ?? 0);
       await client.set('a', '1').finally(() => client.disconnect());
     }
-    const open = () => StoredCluster.open({ folder, nodes: ['local-0'], shards });
+    const open = () =>
+      StoredCluster.open({ folder, nodes: ['local-0'], shards, replicationFactor: 1 });
     for (const name of ['leases.jsonl', 'cluster.json']) {
       const path = join(folder, name);
       const whole = readFileSync(path, 'utf8');
@@ -136,13 +137,29 @@ describe('a local cluster with stored data', function () {
   });
 
   it('hides the seed of the hash function from other users', async () => {
-    await using _stored = await StoredCluster.open({ folder, nodes: ['local-0'], shards });
+    await using _stored = await StoredCluster.open({
+      folder,
+      nodes: ['local-0'],
+      shards,
+      replicationFactor: 1,
+    });
     expect(statSync(join(folder, 'cluster.json')).mode & 0o777).to.equal(0o600);
+  });
+
+  it('refuses another number of copies, which no operator would add or remove', async () => {
+    const nodes = ['local-0', 'local-1', 'local-2'];
+    const open = (replicationFactor: number) =>
+      StoredCluster.open({ folder, nodes, shards, replicationFactor });
+    await (await open(2))[Symbol.asyncDispose]();
+    for (const other of [1, 3]) {
+      const error = await open(other).then((stored) => stored[Symbol.asyncDispose](), String);
+      expect(error).to.contain('start with --nodes 3 --shards 4 --replication-factor 2');
+    }
   });
 
   it('refuses a folder in use, of another size, and one that is none', async () => {
     const open = (given: string, nodes: readonly string[]) =>
-      StoredCluster.open({ folder: given, nodes, shards, lockMs: 0 });
+      StoredCluster.open({ folder: given, nodes, shards, replicationFactor: 1, lockMs: 0 });
     const failure = async (given: string, nodes: readonly string[]): Promise<string> => {
       const error: unknown = await open(given, nodes).catch((thrown: unknown) => thrown);
       expect(error).to.be.instanceOf(LocalClusterError);
@@ -153,7 +170,7 @@ describe('a local cluster with stored data', function () {
       expect(await failure(folder, ['local-0'])).to.contain(`another process uses ${folder}`);
     }
     expect(await failure(folder, ['local-0', 'local-1'])).to.contain(
-      'has the data of 1 nodes with 4 shards: start with --nodes 1 --shards 4',
+      'start with --nodes 1 --shards 4',
     );
     const file = join(folder, 'cluster.json');
     expect(await failure(file, ['local-0'])).to.contain(`${file}: this folder can't be used`);

@@ -42,6 +42,8 @@ export interface StoredIdentity {
   readonly clusterId: string;
   readonly hashSeed: string;
   readonly shards: number;
+  /** Early folders lack it. */
+  readonly replicationFactor?: number;
   /** By name of the node: a name for all its starts, like the UID of a pod. */
   readonly podUids: Readonly<Record<string, string>>;
 }
@@ -50,6 +52,7 @@ export interface StoredClusterOptions {
   readonly folder: string;
   readonly nodes: readonly string[];
   readonly shards: number;
+  readonly replicationFactor: number;
   /** How long an earlier process may need to end. The default is that of a node. */
   readonly lockMs?: number;
 }
@@ -142,10 +145,11 @@ export class StoredCluster implements AsyncDisposable {
   }
 }
 
-async function openCluster({ folder, nodes, shards, lockMs }: StoredClusterOptions) {
+async function openCluster(options: StoredClusterOptions) {
+  const { folder, nodes, shards, lockMs } = options;
   const lock = await lockFolder(folder, lockMs);
   try {
-    const identity = readIdentity({ folder, nodes, shards });
+    const identity = readIdentity(options);
     for (const node of nodes) {
       // The nodes of a supervisor that was killed end soon after it.
       using _lock = await lockFolder(join(folder, node));
@@ -200,7 +204,8 @@ const leasesPath = (folder: string): string => join(folder, 'leases.jsonl');
 const leaseLine = (content: ShardLeaseContent | undefined, shard: number): string =>
   content === undefined ? '' : `${JSON.stringify({ shard, content })}\n`;
 
-function readIdentity({ folder, nodes, shards }: StoredClusterOptions): StoredIdentity {
+function readIdentity(options: StoredClusterOptions): StoredIdentity {
+  const { folder, nodes, shards, replicationFactor } = options;
   const text = readText(identityPath(folder));
   if (text === undefined) {
     if (existsSync(leasesPath(folder))) throw unusableFile(identityPath(folder), 'is missing');
@@ -209,6 +214,7 @@ function readIdentity({ folder, nodes, shards }: StoredClusterOptions): StoredId
       clusterId: randomUUID(),
       hashSeed: randomBytes(8).toString('hex'),
       shards,
+      replicationFactor,
       podUids: Object.fromEntries(nodes.map((node) => [node, randomUUID()])),
     };
     replaceFile(identityPath(folder), JSON.stringify(identity, undefined, 2));
@@ -219,9 +225,16 @@ function readIdentity({ folder, nodes, shards }: StoredClusterOptions): StoredId
     fields: ['clusterId', 'hashSeed', 'shards', 'podUids'],
   });
   const stored = Object.keys(identity.podUids);
-  if (identity.shards !== shards || stored.join() !== nodes.join()) {
+  const factor = identity.replicationFactor ?? replicationFactor;
+  // The stored Leases keep their assignments, and no operator adapts them.
+  if (
+    identity.shards !== shards ||
+    stored.join() !== nodes.join() ||
+    factor !== replicationFactor
+  ) {
+    const shape = `--nodes ${stored.length} --shards ${identity.shards} --replication-factor ${factor}`;
     throw new LocalClusterError(
-      `${folder} has the data of ${stored.length} nodes with ${identity.shards} shards: start with --nodes ${stored.length} --shards ${identity.shards}, or choose another folder`,
+      `${folder} has the data of another cluster: start with ${shape}, or choose another folder`,
     );
   }
   return identity;
