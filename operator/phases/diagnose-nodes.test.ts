@@ -88,6 +88,21 @@ describe('the reason why a node is not ready', () => {
     expect(world.reasonOf('Available')).to.equal('ShardsLed');
   });
 
+  it('is explained by a pod of a deleted StatefulSet that has not ended', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.edit(resourceTypes.Pod, 'demo-0', (pod) => {
+      const ownerReferences =
+        pod.metadata.ownerReferences?.map((one) => ({ ...one, uid: 'old' })) ?? [];
+      return { ...pod, metadata: { ...pod.metadata, ownerReferences } };
+    });
+    world.kubernetes.removePod('demo-1');
+    await world.reconcile();
+    world.offsetMs += limits.podMissingMs;
+    await world.reconcile();
+    expect(world.condition('Degraded')?.message).to.contain('waits for the end of demo-0');
+  });
+
   it('is not explained by a refusal of a pod that has run since', async () => {
     world.kubernetes.refused.set('demo-1', forbidden('demo-1', 'exceeded quota: team'));
     world.create({ replicationFactor: 3 });

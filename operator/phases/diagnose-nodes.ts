@@ -6,11 +6,17 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { timeText } from '../condition-format.ts';
 import type { EventWarning } from '../event-warnings.ts';
-import { annotationOf, type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
+import {
+  annotationOf,
+  controllerOf,
+  type KubernetesObject,
+  keyOf,
+  type Pod,
+} from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { eachBounded, isApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
-import type { ObservedNode } from '../observe-cluster.ts';
+import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
 import { isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
@@ -89,12 +95,22 @@ async function explainMissingPods(
     // The controller may not try to create other pods after the first refusal.
     const own = recent.find((warning) => namesPod(warning, node));
     const warning = own ?? recent[0];
-    const refusal =
-      warning === undefined ? 'its StatefulSet gives no reason' : refusalText(warning);
+    const refusal = warning === undefined ? explainSilentSet(observed) : refusalText(warning);
     const reason = node.ordinal >= replicas ? (hold ?? refusal) : refusal;
     findings.nodeFaults.set(node.name, { reason: 'PodsNotCreated', text: `no pod: ${reason}` });
   }
   requestRecheck(findings, limits.podRetryMs);
+}
+
+/** The controller emits no Event if the name of a pod is taken, and then creates no later pod. */
+function explainSilentSet({ nodes, statefulSet }: Observed): string {
+  const earlier = nodes.find(({ pod }) => {
+    const owner = pod && controllerOf(pod);
+    return owner !== undefined && owner.uid !== statefulSet?.metadata.uid;
+  });
+  return earlier === undefined
+    ? 'its StatefulSet gives no reason'
+    : `its StatefulSet waits for the end of ${earlier.name}, which belongs to an earlier one`;
 }
 
 const namesPod = ({ message }: EventWarning, { name }: ObservedNode): boolean =>
