@@ -12,6 +12,8 @@ import { simulationLimits } from './simulation-limits.ts';
 export interface SimulatedRun {
   /** What went wrong, in a sentence. Undefined: nothing. */
   readonly violation: string | undefined;
+  /** The documented limit that has ended the run with a loss. That is no violation. */
+  readonly limit?: string | undefined;
   /** The actions, for a person who looks for the cause. */
   readonly trace: readonly string[];
 }

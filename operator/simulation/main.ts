@@ -1,7 +1,9 @@
 /** `npm run simulate:operator -- --seeds N`: simulates the operator with many seeds. */
 import { parseArgs } from 'node:util';
 import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
+import type { SimulatedRun } from './faulty-operator.ts';
 import { simulateOperator } from './simulate-operator.ts';
+import { simulateOutages } from './simulate-outages.ts';
 import { simulateVolumes } from './simulate-volumes.ts';
 
 const { values } = parseArgs({
@@ -11,6 +13,7 @@ const { values } = parseArgs({
     trace: { type: 'boolean', default: false },
     pauses: { type: 'boolean', default: false },
     volumes: { type: 'boolean', default: false },
+    outages: { type: 'boolean', default: false },
     break: { type: 'string' },
   },
 });
@@ -26,13 +29,18 @@ if (broken !== undefined && !Object.hasOwn(brokenReports, broken)) {
 }
 let failed = 0;
 for (let seed = from; seed < from + seeds; seed++) {
-  const { violation, trace } = values.volumes
-    ? await simulateVolumes(seed)
-    : await simulateOperator(seed, { broken, pauses: values.pauses });
+  const { violation, trace, limit } = await simulateSeed(seed);
   if (values.trace) console.log(trace.join('\n'));
+  if (limit !== undefined) console.log(`--from ${seed} --seeds 1: known limit: ${limit}`);
   if (violation === undefined) continue;
   failed += 1;
   console.log(`--from ${seed} --seeds 1: ${violation}`);
 }
 console.log(`${seeds} seeds, ${failed} with a violation`);
 process.exitCode = failed === 0 ? 0 : 1;
+
+function simulateSeed(seed: number): Promise<SimulatedRun> {
+  if (values.outages) return simulateOutages(seed);
+  if (values.volumes) return simulateVolumes(seed);
+  return simulateOperator(seed, { broken, pauses: values.pauses });
+}

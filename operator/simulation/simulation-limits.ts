@@ -16,6 +16,12 @@ export const simulationLimits = {
   settleRounds: 900,
   /** The same for the simulation of volumes, which doesn't wait for splits. */
   volumeRounds: 150,
+  /** Virtual time between two reconciles after an event of an outage. The shortest delay of a node is longer. */
+  outageStepMs: 4_000,
+  /** A person needs this long to act on a condition. An immediate repair would hide what the operator does meanwhile. */
+  reactionMs: 30_000,
+  /** Virtual time after the last step of an outage until all shards must have leaders. It covers a wrong Secret and all waits. */
+  outageEndMs: 2_700_000,
   /**
    * Virtual time without a write after which the cluster counts as settled. It is longer than the pause
    * after a split.

@@ -50,6 +50,15 @@ export class FakeCopies {
     return true;
   }
 
+  /** A node deletes its copy, because the shard has left it. */
+  release(node: string, shard: number): void {
+    this.#volumeOf(node).delete(shard);
+  }
+
+  namesOf(node: string, shard: number): readonly StoredCopyName[] {
+    return this.#volumeOf(node).get(shard) ?? [];
+  }
+
   /** A shard begins with empty data. */
   begin(shard: number): void {
     this.#checkLoss(shard, 0);

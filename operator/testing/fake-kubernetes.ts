@@ -11,7 +11,7 @@ import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { FakeCopies } from './fake-copies.ts';
 import { FakeJobs } from './fake-jobs.ts';
 import { FakeNamespace, isReady, namespace } from './fake-namespace.ts';
-import { FakeNodes } from './fake-nodes.ts';
+import { FakeNodes, type LeaseFilter } from './fake-nodes.ts';
 import { beginsBatch, createClaims, hasClaims } from './fake-volumes.ts';
 
 /** Keeps a deleted pod until its process has ended. */
@@ -53,6 +53,8 @@ export class FakeKubernetes {
   nodesAct = true;
   /** Whether nodes split shards. */
   nodesSplit = true;
+  /** Whether a process acts on this state of a shard Lease. */
+  trustsLease: LeaseFilter = () => true;
   readonly #api: { readonly objects: FakeObjects };
   readonly #namespace: FakeNamespace;
   readonly #nodes: FakeNodes;

@@ -23,6 +23,8 @@ import { type FakeNamespace, isReady } from './fake-namespace.ts';
 /** The same value as in node/replication/core/limits.ts. */
 const freeWaitMs = 10_000;
 
+export type LeaseFilter = (self: Member, shard: number, content: ShardLeaseContent) => boolean;
+
 /** The settings of a test. `FakeKubernetes` describes them. */
 interface NodeConditions {
   readonly unresolved: ReadonlySet<string>;
@@ -30,6 +32,7 @@ interface NodeConditions {
   readonly cutOffFollowers: ReadonlySet<string>;
   readonly nodesSplit: boolean;
   readonly copies: FakeCopies;
+  readonly trustsLease: LeaseFilter;
 }
 
 interface FakeNodesOptions {
@@ -106,6 +109,7 @@ export class FakeNodes {
     const shard = shardOfLeaseName(cluster, raw.metadata.name) ?? 0;
     const isStored = usesVolume(this.#objects.get(resourceTypes.Pod, self.node)?.spec);
     const { content } = parsed;
+    if (!this.#conditions.trustsLease(self, shard, content)) return;
     const edited =
       (isStored ? this.#continueCopy(shard, content, self) : undefined) ??
       this.#next(content, self, madeMs);

@@ -1,0 +1,60 @@
+import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import type { OutagePlan, OutageStep } from './outage-plan.ts';
+import { runOutage, simulateOutages } from './simulate-outages.ts';
+
+type Scenario = Pick<OutagePlan, 'copies' | 'totalLoss' | 'steps'>;
+
+/** The cluster begins with as many nodes as copies, and its shards then move to new nodes. */
+const runAfterMoves = ({ steps, ...scenario }: Scenario) =>
+  runOutage({
+    ...{ ...scenario, seed: 1, nodes: scenario.copies },
+    steps: [['nodes', 5], ['wait', 28], ...steps],
+  });
+
+const lateNewNodes = [2, 3, 4].map((node): OutageStep => ['late', node, 40]);
+const restoreWhileStopped: OutageStep[] = [['end', 'deleted', 'all'], ['restore-leases']];
+/** This node keeps its old copies, because it is away while the shards continue. */
+const loseOldNode: OutageStep[] = [
+  ['late', 1, 20],
+  ['end', 'deleted', 1],
+  ['wait', 8],
+];
+
+const scenarios: Readonly<Record<string, Scenario>> = {
+  'one old member has a copy, and the new nodes are late': {
+    ...{ copies: 2, totalLoss: 'Hold' },
+    steps: [...loseOldNode, ...lateNewNodes, ...restoreWhileStopped],
+  },
+  'a person deletes the restored Leases, and the new nodes are late': {
+    ...{ copies: 1, totalLoss: 'Reset' },
+    steps: [...lateNewNodes, ...restoreWhileStopped, ['wait', 12], ['delete-leases']],
+  },
+  'a wrong Secret keeps the new nodes away': {
+    ...{ copies: 1, totalLoss: 'Reset' },
+    steps: [...lateNewNodes, ...restoreWhileStopped, ['wait', 8], ['wrong-secret', 900]],
+  },
+};
+
+describe('a simulated outage of a cluster with volumes', () => {
+  for (let seed = 1; seed <= randomRuns(240); seed++) {
+    it(`loses no stored write, and ends with leaders (seed ${seed})`, async () => {
+      expect((await simulateOutages(seed)).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
+  for (const [name, scenario] of Object.entries(scenarios)) {
+    it(`loses nothing if ${name}`, async () => {
+      const { violation, limit, trace } = await runAfterMoves(scenario);
+      expect(violation ?? limit, trace.join('\n')).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
+  it('names the known limit if the new nodes are later than the wait', async () => {
+    const late = [2, 3, 4].map((node): OutageStep => ['late', node, 700]);
+    const steps = [...late, ...restoreWhileStopped];
+    const { limit } = await runAfterMoves({ copies: 1, totalLoss: 'Reset', steps });
+    expect(limit).to.equal('Reset waits for ten minutes');
+  }).timeout(120_000);
+});
