@@ -216,7 +216,44 @@ function planWithVolumes(
     ({ name }) => !isSetKnown || stored.inSync.some(({ node }) => node === name),
   );
   if (isWaitingForVolumes(context, { shard, answers, awaited })) return undefined;
+  if (isSetKnown && awaitsOtherVolumes(context, shard, answers)) return undefined;
   return stored.inSync.length === 0 ? inMemory : { ...inMemory, ...stored };
+}
+
+/**
+ * The known set can come from a restored Lease, and only the volume of a later member shows that. The epoch of the new
+ * Lease would hide it for good (rule: recover-by-old-lease).
+ */
+function awaitsOtherVolumes(context: Context, shard: number, answers: readonly Holder[]): boolean {
+  const { cluster, observed, tools, nowMs, acceptance, findings } = context;
+  const names = listUnreadVolumes(observed.nodes, answers);
+  const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
+  const subject = `${cluster.metadata.uid}/${shard} other volumes without a Lease`;
+  const state = `${epoch} ${policyForLoss(context)} lacks ${names}`;
+  const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
+  if (names.length === 0 || acceptance.shards.has(shard)) return false;
+  if (!isAnyReading(context, names, answers) && nowMs - sinceMs >= limits.copiesMs) return false;
+  for (const name of names) findings.unansweredNodes.add(name);
+  return true;
+}
+
+const listUnreadVolumes = (nodes: readonly ObservedNode[], answers: readonly Holder[]): string[] =>
+  nodes
+    .filter(({ pod }) => pod === undefined || usesVolume(pod.spec))
+    .map(({ name }) => name)
+    .filter((name) => !answers.some((one) => one.member.node === name && one.replica.storedCopy));
+
+function isAnyReading(
+  context: Context,
+  names: readonly string[],
+  answers: readonly Holder[],
+): boolean {
+  const reports = answers.map(({ member, replica }) => ({
+    node: member.node,
+    replicas: [replica],
+  }));
+  const reading = findReadingNodes(context, reports);
+  return names.some((name) => reading.has(name));
 }
 
 /** True if the volume of a node is not read yet, unless a person or `totalLoss` gives it up. */
@@ -234,25 +271,16 @@ function isWaitingForVolumes(
 ): boolean {
   const { cluster, tools, nowMs, acceptance, findings } = context;
   if (acceptance.shards.has(shard)) return false;
-  const unread = awaited.filter(
-    ({ name, pod }) =>
-      (pod === undefined || usesVolume(pod.spec)) &&
-      !answers.some(({ member, replica }) => member.node === name && replica.storedCopy),
-  );
-  const names = unread.map(({ name }) => name);
+  const names = listUnreadVolumes(awaited, answers);
   // The Lease can be deleted several times, and each new one has a higher epoch.
   const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
   const subject = `${cluster.metadata.uid}/${shard} volumes without a Lease`;
   const totalLoss = policyForLoss(context);
   const state = `${epoch} ${totalLoss} lacks ${names}`;
   const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
-  if (unread.length === 0) return false;
-  const reports = answers.map(({ member, replica }) => ({
-    node: member.node,
-    replicas: [replica],
-  }));
-  const reading = findReadingNodes(context, reports);
-  if (nowMs - sinceMs >= limits.volumesMs && !names.some((name) => reading.has(name))) {
+  if (names.length === 0) return false;
+  const isReading = isAnyReading(context, names, answers);
+  if (nowMs - sinceMs >= limits.volumesMs && !isReading) {
     if (totalLoss === 'Reset') return false;
     findings.lostShards.add(shard);
     findings.heldShards.add(shard);

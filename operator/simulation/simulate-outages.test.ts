@@ -35,6 +35,16 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     ...{ copies: 1, totalLoss: 'Reset' },
     steps: [...lateNewNodes, ...restoreWhileStopped, ['wait', 8], ['wrong-secret', 900]],
   },
+  'one old member has a copy when a person deletes the restored Leases': {
+    ...{ copies: 2, totalLoss: 'Hold' },
+    steps: [
+      ...loseOldNode,
+      ...lateNewNodes,
+      ...restoreWhileStopped,
+      ['wait', 12],
+      ['delete-leases'],
+    ],
+  },
 };
 
 describe('a simulated outage of a cluster with volumes', () => {
