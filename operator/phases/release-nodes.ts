@@ -12,10 +12,13 @@ import { ordinalOf } from '../object-names.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { isNamed, nodesIn } from '../plan/remaining-nodes.ts';
+import { ledShards } from '../plan/serving-copies.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { claimOfNode } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
+import { checkLeases } from './check-leases.ts';
 import { listLeases } from './confirm-survival.ts';
 
 /**
@@ -43,9 +46,13 @@ async function countNamedPods(context: Context): Promise<number> {
 
 async function countObservedPods(context: Context): Promise<number> {
   const { observed, cluster } = context;
+  let doubtful: readonly number[] | undefined;
   for (const node of observed.nodes.toReversed()) {
     if (!node.isLeaving) break;
     if (isNamed(observed, node.name) || (await mayHoldCopy(context, node))) return node.ordinal + 1;
+    if (!keepsClaim(context, node)) continue;
+    doubtful ??= await listDoubtfulShards(context);
+    if (await mayStoreCopy(context, node, doubtful)) return node.ordinal + 1;
   }
   return wantedNodes(cluster);
 }
@@ -78,6 +85,41 @@ async function mayHoldCopy(context: Context, node: ObservedNode): Promise<boolea
   const answer = await fetchReplicasOf(context, node);
   const isEmpty = answer?.replicas.every(({ leading, generation }) => !leading && generation === 0);
   if (isEmpty === true) return false;
+  requestRecheck(context.findings, limits.releaseRetryMs);
+  return true;
+}
+
+/** True if the node has a claim, and a lower number of pods would let the operator delete it. */
+function keepsClaim({ observed }: Context, { name, ordinal }: ObservedNode): boolean {
+  const replicas = Number(observed.statefulSet?.spec?.['replicas'] ?? 0);
+  if (replicas > 0 && ordinal >= replicas) return false;
+  return observed.claims.some(({ metadata }) => metadata.name === claimOfNode(name));
+}
+
+/**
+ * Returns the shards whose Leases can be restored ones, and can lack the node with the data (rule: recover-by-old-lease).
+ * Running nodes notice such a Lease. Otherwise its shard has no leader.
+ */
+async function listDoubtfulShards(context: Context): Promise<number[]> {
+  const { observed, findings, cluster, tools } = context;
+  tools.history.planLeaseCheck(cluster.metadata.uid, 0);
+  await checkLeases(context);
+  const led = ledShards(observed);
+  const isDoubtful = (shard: number) => !led.has(shard) || findings.outdatedShards.has(shard);
+  return [...observed.shards.keys()].filter(isDoubtful);
+}
+
+/** False if the node reports that its volume has no copy of these shards. */
+async function mayStoreCopy(
+  context: Context,
+  node: ObservedNode,
+  shards: readonly number[],
+): Promise<boolean> {
+  if (shards.length === 0) return false;
+  const answer = node.pod && (await fetchReplicasOf(context, node));
+  const lacksCopy = (shard: number): boolean =>
+    answer?.replicas.find((one) => one.shard === shard)?.storedCopy?.length === 0;
+  if (shards.every(lacksCopy)) return false;
   requestRecheck(context.findings, limits.releaseRetryMs);
   return true;
 }

@@ -45,6 +45,14 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       ['delete-leases'],
     ],
   },
+  'the cluster wakes up with restored Leases and fewer nodes': {
+    ...{ copies: 1, totalLoss: 'Hold' },
+    steps: [['hibernate'], ['wait', 24], ['restore-leases'], ['nodes', 1]],
+  },
+  'the Leases are restored under running nodes, and a leaving node is away': {
+    ...{ copies: 1, totalLoss: 'Hold' },
+    steps: [['late', 2, 40], ['end', 'deleted', 2], ['wait', 4], ['restore-leases'], ['nodes', 1]],
+  },
 };
 
 describe('a simulated outage of a cluster with volumes', () => {
