@@ -1,4 +1,5 @@
 /** The commands that create a key of a backup in another cluster. */
+import { partBytes } from '@r-db/client/import/limits.ts';
 import type { Words } from '@r-db/client/redis/command-buffer.ts';
 import { ReplyError } from '@r-db/client/redis/reply-parser.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
@@ -9,9 +10,13 @@ import { streamCommands } from './stream-commands.ts';
 
 /**
  * Yields the commands for a key. They can run twice: the first one replaces the key. A collection that is
- * too long for `DUMP` or `RESTORE` needs several commands.
+ * too long for `DUMP`, or has more than `wholeBytesMax`, needs several commands.
  */
-export function* commandsOf(shard: LoadedShard, entry: LoadedKey): Generator<Words> {
+export function* commandsOf(
+  shard: LoadedShard,
+  entry: LoadedKey,
+  wholeBytesMax = payloadBytesMax,
+): Generator<Words> {
   const { key, type, value, expireAtMs } = entry;
   if (type === 'string') {
     const expiry = expireAtMs === undefined ? [] : ['PXAT', expireAtMs];
@@ -19,7 +24,7 @@ export function* commandsOf(shard: LoadedShard, entry: LoadedKey): Generator<Wor
     return;
   }
   const dumped = ask(shard, ['DUMP', key]);
-  if (dumped instanceof Buffer && dumped.length <= payloadBytesMax) {
+  if (dumped instanceof Buffer && dumped.length <= wholeBytesMax) {
     yield ['RESTORE', key, expireAtMs ?? 0, dumped, 'REPLACE', 'ABSTTL'];
     return;
   }
@@ -79,18 +84,29 @@ function* scanElements(shard: LoadedShard, command: string, key: Uint8Array): Ge
     const [next, elements] = askList(shard, [command, key, cursor, 'COUNT', elementsAtOnce]);
     cursor = next as Buffer;
     // A reply has whole pages, and one page can have more elements than a command.
-    const all = elements as Buffer[];
-    for (let at = 0; at < all.length; at += 2 * elementsAtOnce) {
-      yield all.slice(at, at + 2 * elementsAtOnce);
-    }
+    yield* divideWords(elements as Buffer[]);
   } while (cursor.toString() !== '0');
+}
+
+/** Yields parts that need little memory in the cluster. Pairs, such as a field and its value, stay together. */
+function* divideWords(words: readonly Buffer[]): Generator<Buffer[]> {
+  let part: Buffer[] = [];
+  let bytes = 0;
+  for (const word of words) {
+    part.push(word);
+    bytes += word.length;
+    if (part.length % 2 === 1 || (bytes < partBytes && part.length < 2 * elementsAtOnce)) continue;
+    yield part;
+    [part, bytes] = [[], 0];
+  }
+  if (part.length > 0) yield part;
 }
 
 function* listElements(shard: LoadedShard, key: Uint8Array): Generator<Buffer[]> {
   for (let start = 0; ; ) {
     const elements = readRange(shard, key, { start, count: elementsAtOnce });
     if (elements.length === 0) return;
-    yield elements;
+    yield* divideWords(elements);
     start += elements.length;
   }
 }

@@ -5,13 +5,14 @@ import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';
 import type { ClusterWriter, WriterOptions } from '@r-db/client/import/cluster-writer.ts';
 import { ImportReport, type Problem } from '@r-db/client/import/import-report.ts';
+import { partBytes } from '@r-db/client/import/limits.ts';
 import { RdbError } from '@r-db/client/rdb-error.ts';
 import { delay } from '@r-db/client/retry-delay.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { decrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
 import { commandsOf } from './key-commands.ts';
-import { attemptsMax, retryMs } from './limits.ts';
+import { attemptsMax, payloadBytesMax, retryMs } from './limits.ts';
 import { LoadedShard } from './loaded-shard.ts';
 import { type Manifest, readManifest, type ShardObject } from './manifest.ts';
 import { decodeShard } from './shard-file.ts';
@@ -120,21 +121,32 @@ async function loadShard(
   }
 }
 
-/** Repeats the shard if a node ends meanwhile. The first command of each key replaces it. */
+/**
+ * Repeats the shard if a node ends meanwhile. The first command of each key replaces it.
+ *
+ * `RESTORE` is fast and keeps every detail of a stream, but needs several times the memory of its key.
+ * So a cluster that refuses it gets the long keys of this shard in parts.
+ */
 async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Promise<RestoredKeys> {
   const { openWriter, signal } = options;
+  let wholeBytesMax = payloadBytesMax;
+  const canRepeat = (error: unknown): boolean =>
+    isTemporary(error) || (isOutOfMemory(error) && wholeBytesMax > partBytes);
   for (let attempt = 1; ; attempt++) {
     try {
       const report = new ImportReport();
       await using writer = await openWriter((...refusal) => report.refuseKey(...refusal));
-      await writeKeys(shard, writer, { report, signal }).catch(async (error: unknown) => {
-        // The other nodes must finish these commands before they get them again.
-        if (isTemporary(error)) await writer.settle();
-        throw error;
-      });
+      await writeKeys(shard, writer, { report, signal, wholeBytesMax }).catch(
+        async (error: unknown) => {
+          // The other nodes must finish these commands before they get them again.
+          if (canRepeat(error)) await writer.settle();
+          throw error;
+        },
+      );
       return report;
     } catch (error) {
-      if (!isTemporary(error) || attempt === attemptsMax) throw error;
+      if (!canRepeat(error) || attempt === attemptsMax) throw error;
+      if (isOutOfMemory(error)) wholeBytesMax = partBytes;
       await delay(retryMs * attempt, signal);
     }
   }
@@ -143,17 +155,29 @@ async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Prom
 const isTemporary = (error: unknown): boolean =>
   error instanceof RdbError && ['OUTCOME_UNKNOWN', 'UNAVAILABLE'].includes(error.reason);
 
+const isOutOfMemory = (error: unknown): boolean =>
+  error instanceof RdbError && error.reason === 'OUT_OF_MEMORY';
+
+interface Attempt {
+  readonly report: ImportReport;
+  readonly signal: AbortSignal;
+  /** Longer collections are written in parts. */
+  readonly wholeBytesMax: number;
+}
+
 async function writeKeys(
   shard: LoadedShard,
   writer: Writer,
-  { report, signal }: { readonly report: ImportReport; readonly signal: AbortSignal },
+  { report, signal, wholeBytesMax }: Attempt,
 ): Promise<void> {
   for (const database of shard.databases) {
     for (const entry of shard.keys(database)) {
       signal.throwIfAborted();
       const key = Buffer.from(entry.key);
       report.keys++;
-      for (const words of commandsOf(shard, entry)) await writer.write(database, key, [words]);
+      for (const words of commandsOf(shard, entry, wholeBytesMax)) {
+        await writer.write(database, key, [words]);
+      }
     }
   }
   await writer.settle();
