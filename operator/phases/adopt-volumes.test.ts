@@ -235,7 +235,6 @@ describe('the volumes of a deleted cluster', () => {
     expect(world.reasonOf('Degraded')).to.equal('SecretLost');
     const first = { [hashSeedEntry]: data?.[hashSeedEntry] };
     world.edit(Secret, 'demo-peers', (one) => ({ ...one, data: { ...one.data, ...first } }));
-    world.restartOperator();
     await world.settle();
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });

@@ -48,7 +48,7 @@ function describeOtherSeed({ cluster }: Context): string {
   const { peerSecret, volumeSecret } = objectNames(cluster.metadata.name);
   return (
     `Secret ${peerSecret} has another hash seed than the volumes, so no node can start with them. ` +
-    `Copy its entry ${hashSeedEntry} from Secret ${volumeSecret}, and restart the operator. ` +
+    `Copy its entry ${hashSeedEntry} from Secret ${volumeSecret}. ` +
     `If the volumes are new, delete Secret ${volumeSecret} instead`
   );
 }

@@ -37,13 +37,19 @@ export async function ensurePeerSecret(
   if (answer?.secret === undefined) return undefined;
   if (!checkOwnership(context, resourceTypes.Secret, answer.secret)) return undefined;
   const secret = readPeerSecret(answer.secret);
-  const before = tools.history.knownPeerSecret(uid);
-  if (secret === undefined || (before !== undefined && before.hashSeed !== secret.hashSeed)) {
-    reportDamage(context, name, before !== undefined);
+  if (secret === undefined || !(await acceptsSeed(context, secret.hashSeed))) {
+    reportDamage(context, name, tools.history.knownPeerSecret(uid) !== undefined);
     return undefined;
   }
   tools.history.recordPeerSecret(uid, secret);
   return secret;
+}
+
+/** The volumes count more than the memory, because an operator can have started with a wrong Secret. */
+async function acceptsSeed(context: Context, hashSeed: string): Promise<boolean> {
+  const before = context.tools.history.knownPeerSecret(context.cluster.metadata.uid);
+  if (before === undefined || before.hashSeed === hashSeed) return true;
+  return hashSeed === (await findSeedOfVolumes(context));
 }
 
 /** Returns undefined if nodes or volumes need the old content, and the operator doesn't know it. */

@@ -174,8 +174,6 @@ class Outage {
       this.#operator.trace.push('a person repairs the Secret');
       world.edit(Secret, 'demo-peers', (secret) => ({ ...secret, data }));
       [this.#secretRepair, this.#nodes.canStart] = [undefined, true];
-      const advice = world.condition('Ready')?.message ?? '';
-      if (advice.includes('restart the operator')) this.#operator.restart();
     }
     const { reason, message = '' } = world.condition('Degraded') ?? {};
     if (reason !== this.#shown.reason) this.#shown = { reason, sinceMs: world.nowMs() };
