@@ -12,7 +12,7 @@ import { ordinalOf } from '../object-names.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { isNamed, nodesIn } from '../plan/remaining-nodes.ts';
-import { ledShards } from '../plan/serving-copies.ts';
+import { copiesOf } from '../plan/serving-copies.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -98,15 +98,17 @@ function keepsClaim({ observed }: Context, { name, ordinal }: ObservedNode): boo
 
 /**
  * Returns the shards whose Leases can be restored ones, and can lack the node with the data (rule: recover-by-old-lease).
- * Running nodes notice such a Lease. Otherwise its shard has no leader.
+ * A running leader notices such a Lease, but only its answer shows that. Otherwise the shard has no leader.
  */
 async function listDoubtfulShards(context: Context): Promise<number[]> {
   const { observed, findings, cluster, tools } = context;
   tools.history.planLeaseCheck(cluster.metadata.uid, 0);
   await checkLeases(context);
-  const led = ledShards(observed);
-  const isDoubtful = (shard: number) => !led.has(shard) || findings.outdatedShards.has(shard);
-  return [...observed.shards.keys()].filter(isDoubtful);
+  const { silentNodes, outdatedShards } = findings;
+  return [...observed.shards.keys()].filter((shard) => {
+    const { leader } = copiesOf(observed)(shard);
+    return leader === undefined || silentNodes.has(leader) || outdatedShards.has(shard);
+  });
 }
 
 /** False if the node reports that its volume has no copy of these shards. */

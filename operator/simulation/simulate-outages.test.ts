@@ -53,6 +53,19 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     ...{ copies: 1, totalLoss: 'Hold' },
     steps: [['late', 2, 40], ['end', 'deleted', 2], ['wait', 4], ['restore-leases'], ['nodes', 1]],
   },
+  'the Leases are restored, the last leaving node is away, and one round of answers is missing': {
+    ...{ copies: 1, totalLoss: 'Hold' },
+    steps: [
+      ['nodes', 3],
+      ['wait', 28],
+      ['late', 2, 40],
+      ['end', 'deleted', 2],
+      ['wait', 4],
+      ['restore-leases'],
+      ['silence', 4],
+      ['nodes', 1],
+    ],
+  },
 };
 
 describe('a simulated outage of a cluster with volumes', () => {
