@@ -190,6 +190,21 @@ describe('Leases that were set back to an older state', () => {
     expect(replicas()).to.equal(3);
   });
 
+  it('delay a hibernation for another minute after each report of the nodes', async () => {
+    const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+    world.editSpec({ persistence, replicationFactor: 3 });
+    await world.settle(60);
+    world.editSpec({ hibernate: true });
+    world.silent = true;
+    await world.reconcile();
+    report({ ...content(), revision: content().revision + 1 });
+    await world.passMinutes(2);
+    expect(world.reasonOf('Degraded')).to.equal('LeasesOutdated');
+    world.answers.clear();
+    await world.reconcile();
+    expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(3);
+  });
+
   it('are not confused with an old cache', async () => {
     report();
     const view: View = {

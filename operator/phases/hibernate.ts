@@ -77,14 +77,15 @@ async function needLeasesRepair(context: Context): Promise<boolean> {
   }
   tools.history.planLeaseCheck(cluster.metadata.uid, 0);
   await checkLeases(context);
-  return findings.outdatedShards.size > 0 || awaitsSilentNodes(context);
+  return awaitsSilentNodes(context) || findings.outdatedShards.size > 0;
 }
 
 /** One missing answer must not hide an old Lease. The wait has a limit, because a policy can block all answers. */
 function awaitsSilentNodes({ cluster, findings, tools, nowMs }: Context): boolean {
   const { uid, generation } = cluster.metadata;
   const fact = `${uid}/${generation} has silent nodes before its hibernation`;
-  if (findings.silentNodes.size === 0) {
+  // After a report of an old Lease, the wait begins again.
+  if (findings.silentNodes.size === 0 || findings.outdatedShards.size > 0) {
     tools.history.forgetFact(fact);
     return false;
   }
