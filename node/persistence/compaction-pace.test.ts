@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { start } from '../replication/core/position.ts';
+import { limits } from './limits.ts';
 import { listLogFiles } from './log-reader.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
 import { entryOf, firstName, openVolume } from './testing/open-volume.ts';
@@ -43,6 +44,30 @@ describe('a log with fast overwrites', () => {
     it(`stays short with ${shards} shards`, async () => {
       // 3.5 times the data, and the writes before the two syncs that begin and end a compaction.
       expect(await measurePeak(shards)).to.be.within(2, 4.5);
+    });
+  }
+});
+
+describe('a long log without further writes', () => {
+  for (const shards of [1, 2]) {
+    it(`gets each of its ${shards} shards only once more`, async () => {
+      const rewritten: number[] = [];
+      const rewritePart = (shard: number) => {
+        volume.rewriteCopy(shard, start);
+        volume.storeCut(shard, new Uint8Array(40_000 / shards), 0);
+        volume.endCopy(shard, noSessions, 0);
+        rewritten.push(shard);
+        return 'complete' as const;
+      };
+      const opened = await openVolume(new FakeDisk(), { source: { rewritePart } });
+      await using volume = opened.volume;
+      for (let shard = 0; shard < shards; shard++) {
+        volume.beginCopy(shard, firstName, start);
+        volume.endCopy(shard, noSessions, 0);
+      }
+      volume.storeEntry(0, entryOf(1, 'x'.repeat(70_000)), 0);
+      await opened.scheduler.advance(20 * limits.syncMs);
+      expect(rewritten).to.deep.equal([0, 1].slice(0, shards));
     });
   }
 });

@@ -278,7 +278,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
 
   #handleSync(synced: number, sinceMs: number): void {
     void this.#removeFiles(synced);
-    void this.#compaction?.compact(this.#log.end - (this.#files[0] ?? 0));
+    void this.#compaction?.compact(this.#measureNeededLog());
     // Without a later frame, nothing would show that the last frames were synced.
     if (this.#isQuiet) return;
     if (this.#log.end > synced) {
@@ -287,6 +287,14 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       return;
     }
     this.#append(syncReport, none);
+  }
+
+  /** Omits the files that only wait for their removal. Otherwise each compaction would cause the next one. */
+  #measureNeededLog(): number {
+    const { oldest } = this.#index;
+    const copy = oldest === undefined ? undefined : this.#index.complete(oldest);
+    const first = copy && this.#files.findLast((from) => from <= copy.from);
+    return this.#log.end - (first ?? this.#files[0] ?? 0);
   }
 
   /**
