@@ -31,28 +31,37 @@ export class LogCompaction {
 
   /** Call this after each sync. Stores each copy again at most once, until the rest of the log is short. */
   async compact(logBytes: number): Promise<void> {
-    const { index, bytesMin, log, moveCopy } = this.#options;
+    const { log } = this.#options;
     this.measureShrinkage();
     if (this.#isRunning) return;
     this.#isRunning = true;
     const roundFrom = log.end;
     try {
-      await this.#rewriteShrunkCopies();
-      for (let bytes = logBytes; index.oldest !== undefined; ) {
-        const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
-        if (excess <= 0) return await this.#rewriteSlowCopy();
-        // Otherwise fast writes could fill the disk, and then nothing could be stored again.
-        const hurry = Math.min(excess / limits.compactExcessMax, 1);
-        const shard = index.oldest;
-        const isRewritten = await this.#rewrite(shard, limits.compactIdleTimes * (1 - hurry));
-        if (!isRewritten && !(await moveCopy(shard))) return;
-        await this.#pause(limits.busyMs);
-        const from = index.complete(index.oldest)?.from ?? log.end;
-        if (from >= roundFrom) return;
-        bytes = log.end - from;
-      }
+      await this.#rewriteShrunkCopies('all');
+      await this.#shortenLog({ logBytes, roundFrom });
+      // The last sync can have ended during the round.
+      if (log.end > roundFrom) await this.#rewriteShrunkCopies('all');
     } finally {
       this.#isRunning = false;
+    }
+  }
+
+  async #shortenLog({ logBytes, roundFrom }: Record<'logBytes' | 'roundFrom', number>) {
+    const { index, bytesMin, log, moveCopy } = this.#options;
+    for (let bytes = logBytes; index.oldest !== undefined; ) {
+      const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
+      if (excess <= 0) return await this.#rewriteSlowCopy();
+      // Otherwise fast writes could fill the disk, and then nothing could be stored again.
+      const hurry = Math.min(excess / limits.compactExcessMax, 1);
+      const shard = index.oldest;
+      const isRewritten = await this.#rewrite(shard, limits.compactIdleTimes * (1 - hurry));
+      if (!isRewritten && !(await moveCopy(shard))) return;
+      await this.#pause(limits.busyMs);
+      // A round can take minutes. Larger copies wait for its end, because the log grows until then.
+      await this.#rewriteShrunkCopies('halved');
+      const from = index.complete(index.oldest)?.from ?? log.end;
+      if (from >= roundFrom) return;
+      bytes = log.end - from;
     }
   }
 
@@ -64,14 +73,16 @@ export class LogCompaction {
 
   /**
    * A load repeats the peak of each shard, possibly after other shards have taken the memory that it freed.
-   * So the node could not load its own data.
+   * So the node could not load its own data. `halved`: only copies that have lost at least half of their peak.
    */
-  async #rewriteShrunkCopies(): Promise<void> {
-    const { budgetBytes = 0 } = this.#options.source.memory ?? {};
+  async #rewriteShrunkCopies(which: 'all' | 'halved'): Promise<void> {
+    const { memory } = this.#options.source;
+    if (memory === undefined) return;
     const largestFirst = [...this.measureShrinkage()].sort(([, left], [, right]) => right - left);
     let restBytes = largestFirst.reduce((sum, [, bytes]) => sum + bytes, 0);
     for (const [shard, bytes] of largestFirst) {
-      if (restBytes <= budgetBytes * limits.compactShrinkageShare) return;
+      if (restBytes <= memory.budgetBytes * limits.compactShrinkageShare) return;
+      if (which === 'halved' && memory.bytesOf(shard) > bytes) continue;
       await this.#rewrite(shard, limits.compactIdleTimes);
       restBytes -= bytes;
     }

@@ -177,6 +177,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const names = this.#index.complete(shard)?.names ?? [];
     const fields = { kind: 'rewrite', shard, epoch, sequence, applied: sequence } as const;
     this.#append(fields, encodeNames(names), { names });
+    // The new copy can contain keys that are removed before the next sync.
+    this.#compaction?.measureShrinkage();
   }
 
   storeEntry(shard: number, entry: LogEntry, applied: number): void {
