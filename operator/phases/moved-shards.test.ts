@@ -115,6 +115,19 @@ describe('a stored shard that has moved since its restored Lease', () => {
     });
   }
 
+  it('keeps its volume if the cluster wakes with fewer nodes, and its new node has no Lease', async () => {
+    const { target } = await restoreAfterMove('Hold', 1);
+    world.editSpec({ hibernate: true });
+    await world.settle();
+    for (const node of ['demo-node-1', 'demo-node-2']) {
+      world.api.objects.delete(Lease, world.get(Lease, node) as never);
+    }
+    world.editSpec({ hibernate: false, nodes: 1 });
+    await world.passMinutes(1);
+    expect(target).to.equal('demo-1');
+    expect(world.eventReasons()).not.to.include('VolumeDeleted');
+  });
+
   for (const isLate of [false, true]) {
     it(`keeps its data with Hold, if one old member has kept its copy (new node late: ${isLate})`, async () => {
       const { old, target, start } = await restoreAfterMove('Hold', 2);

@@ -14,9 +14,11 @@ export function findStoringOrdinals(
   // Without shard Leases, only a StatefulSet with pods shows which nodes have already left.
   const pods = Number(statefulSet?.spec?.['replicas'] ?? 0);
   const end = shards.size < shardCount && pods > 0 ? pods : Number.POSITIVE_INFINITY;
+  // Restored Leases can lack such a node. After a hibernation, it must first report its volume.
+  const isStopped = statefulSet !== undefined && pods === 0;
   return keptClaims(claims)
     .filter((claim) => isOwnClaim(cluster, claim))
     .flatMap(({ metadata }) => ordinalOf(name, nodeOfClaim(metadata.name)) ?? [])
     .filter((ordinal) => ordinal >= wantedNodes(cluster) && ordinal < end)
-    .filter((ordinal) => isNamed(observed, nodeName(name, ordinal)));
+    .filter((ordinal) => isStopped || isNamed(observed, nodeName(name, ordinal)));
 }
