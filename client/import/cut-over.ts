@@ -114,10 +114,14 @@ export class CutOver {
     // The user may have interrupted the import, but not this.
     const signal = AbortSignal.timeout(endPauseMs);
     const failures = [...this.#paused].map(async ([address, pause]) => {
+      // In the npm package, `using` works in a loop only inside of a function.
+      const askOnce = async (): Promise<boolean> => {
+        await using source = await connectSource(address, { timeoutMs, signal });
+        return await ask(source, pause);
+      };
       while (!signal.aborted) {
         try {
-          await using source = await connectSource(address, { timeoutMs, signal });
-          if (await ask(source, pause)) return [];
+          if (await askOnce()) return [];
           break;
         } catch {
           await wait(reconnectMs);

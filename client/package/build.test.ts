@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import {
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -87,6 +88,18 @@ describe('the npm package of the client', function () {
     expect(await run('npx', 'rdb', 'get', 'greeting', '--addresses', address)).to.equal('hello\n');
   });
 
+  // The replacement for Node.js 20 would throw the error of one iteration again in all later ones.
+  it('has no `using` directly in a loop', () => {
+    const files = globSync(join(folder, 'package', '*.js'));
+    const lines = files.flatMap((file) => readFileSync(file, 'utf8').split('\n'));
+    const uses = [...lines.keys()].filter((at) => /^ *var _stack\d* = /.test(lines[at] ?? ''));
+    expect(uses).not.to.have.length(0);
+    const loops = uses
+      .flatMap((at) => listEnclosingBlocks(lines, at))
+      .filter((line) => /^ *(for|while|do) /.test(line));
+    expect(loops).to.deep.equal([]);
+  });
+
   it('has the command line tool', async () => {
     expect(await run('npx', 'rdb', '--help')).to.match(/^Usage: rdb COMMAND/);
     expect(await run('npx', 'rdb', '--version')).to.match(/^rdb \d+\.\d+\.\d+/);
@@ -131,4 +144,18 @@ function copyInstalled(names: readonly string[], project: string): Record<string
     }
   }
   return versions;
+}
+
+/** Returns the first lines of the statements around a line, up to its function. It relies on the indentation. */
+function listEnclosingBlocks(lines: readonly string[], at: number): string[] {
+  const blocks: string[] = [];
+  let depth = lines[at]?.search(/\S/) ?? 0;
+  for (const line of lines.slice(0, at).reverse()) {
+    const indentation = line.search(/\S/);
+    if (indentation < 0 || indentation >= depth) continue;
+    if (!/^ *(} )?(for|while|do|if|else|try|catch|finally|switch|case|default)\b/.test(line)) break;
+    blocks.push(line);
+    depth = indentation;
+  }
+  return blocks;
 }

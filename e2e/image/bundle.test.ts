@@ -75,6 +75,13 @@ describe('the command line tool in the image', function () {
     expect(help.stdout).to.contain('restore');
   });
 
+  it('leaves `using` to Node.js, like all programs of the image', () => {
+    const bundles = globSync(join(folder, '*.mjs'));
+    const lowered = bundles.filter((file) => readFileSync(file, 'utf8').includes('__callDispose'));
+    expect(lowered).to.deep.equal([]);
+    expect(readFileSync(join(folder, 'backup.mjs'), 'utf8')).to.include('await using ');
+  });
+
   it('is the only program beside Node.js that the docs run in a pod', () => {
     const pages = globSync(resolve(import.meta.dirname, '../../{README,docs/*}.md'));
     const text = pages.map((page) => readFileSync(page, 'utf8')).join('\n');

@@ -27,6 +27,12 @@ export const programs: Readonly<Record<string, string>> = {
  */
 const command = { name: 'rdb', text: `#!${nodePath}\nimport('./cli.mjs');\n` } as const;
 
+/**
+ * Node.js 24 has `using`, but esbuild would replace it. In a loop, that replacement throws the error
+ * of one iteration again in all later ones, so no retry could succeed.
+ */
+export const nodeTarget = { target: 'node24', supported: { using: true } } as const;
+
 const licencesName = 'LICENSES';
 
 /** Without these files the programs would fail only when they run. */
@@ -155,7 +161,7 @@ async function bundleOne(
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node24',
+    ...nodeTarget,
     banner: { js: banner },
     // Keeps names readable in stack traces. The larger size matters little next to Node.js itself.
     minifySyntax: true,

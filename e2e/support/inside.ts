@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { type Ran, tryCommand } from '../cluster/run-command.ts';
+import { nodeTarget } from '../image/bundle.ts';
 import { testEnvironment } from './environment.ts';
 import { apply, makeNamespace, tryKubectl, wait } from './kubectl.ts';
 import { scriptPod } from './pods.ts';
@@ -55,7 +56,7 @@ async function bundled(file: string): Promise<string> {
     write: false,
     platform: 'node',
     format: 'esm',
-    target: 'node24',
+    ...nodeTarget,
     banner: {
       js: `import { createRequire } from 'node:module'; const require = createRequire('/');
 const __dirname = '/';`,
