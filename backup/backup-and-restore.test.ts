@@ -110,7 +110,8 @@ describe('a backup', function () {
         await writer.write(database, key, commands);
       };
       const dispose = () => writer[Symbol.asyncDispose]();
-      return { write, settle: () => writer.settle(), [Symbol.asyncDispose]: dispose };
+      const settle = () => writer.settle();
+      return { write, settle, evicts: false, [Symbol.asyncDispose]: dispose };
     };
     await restoreBackup({ store: new FolderStore(folder), backup, openWriter, signal });
     expect(writers, 'one more than the shards of the backup').to.be.above(4);
@@ -179,7 +180,7 @@ describe('a backup', function () {
     let shards = 0;
     const openWriter = async () => {
       if (++shards > 1) throw new RdbError('OUT_OF_MEMORY', 'full');
-      return { write: accept, settle: accept, [Symbol.asyncDispose]: accept };
+      return { write: accept, settle: accept, evicts: false, [Symbol.asyncDispose]: accept };
     };
     const failure = await restoreBackup({ store, backup, openWriter, signal }).catch(String);
     expect(failure).to.match(/OUT_OF_MEMORY.*can already have a part/);

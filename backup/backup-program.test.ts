@@ -133,36 +133,50 @@ describe('docs/backup.md', function () {
     };
     await using _ = await startLocalCluster({ ports: [other], settings });
     const ran = await run(`rdb backup restore ./large --addresses 127.0.0.1:${other.grpc}`);
-    expect(ran.out, ran.err).to.match(/^warning: \d+ keys are missing: the cluster has evicted/m);
+    expect(ran.out, ran.err).to.match(
+      /^warning: up to \d+ keys are missing: the cluster has evicted/m,
+    );
     expect(ran.code).to.equal(0);
   });
 
-  it('fills a cluster with long collections, which need more memory in one command', async () => {
-    const element = 'x'.repeat(100_000);
-    const keys = ['list', 'hash', 'set', 'zset', 'stream'];
-    for (let index = 0; index < 100; index++) {
-      await Promise.all([
-        redis.rpush('list', element),
-        redis.hset('hash', index, element),
-        redis.sadd('set', `${index}${element}`),
-        redis.zadd('zset', index, `${index}${element}`),
-        redis.xadd('stream', '*', 'field', element),
-      ]);
-    }
-    await run('rdb backup create ./full');
-    await redis.del(keys);
-    const [other] = (await freePorts(1)) as [NodePorts];
-    const settings = { RDB_MEMORY_LIMIT: '512Mi', RDB_MEMORY_BUDGET_PERCENT: '15' };
-    await using _ = await startLocalCluster({ ports: [other], settings });
-    const ran = await run(`rdb backup restore ./full --addresses 127.0.0.1:${other.grpc}`);
-    expect(ran.code, ran.err).to.equal(0);
-    const restored = new Redis({ port: other.any });
-    const lengths = await Promise.all([
-      ...[restored.llen('list'), restored.hlen('hash'), restored.scard('set')],
-      ...[restored.zcard('zset'), restored.xlen('stream')],
-    ]).finally(() => restored.disconnect());
-    expect(lengths).to.deep.equal(keys.map(() => 100));
-  });
+  for (const [whenFull, percent] of [
+    ['Refuse', '15'],
+    ['EvictLRU', '17'],
+  ] as const) {
+    it(`fills a cluster (${whenFull}) with long collections, which need more memory in one command`, async () => {
+      const element = 'x'.repeat(100_000);
+      // A cache gets a stream in one command.
+      const entries = whenFull === 'Refuse' ? 100 : 1;
+      const keys = ['list', 'hash', 'set', 'zset', 'stream'];
+      for (let index = 0; index < 100; index++) {
+        await Promise.all([
+          redis.rpush('list', element),
+          redis.hset('hash', index, element),
+          redis.sadd('set', `${index}${element}`),
+          redis.zadd('zset', index, `${index}${element}`),
+          redis.xadd('stream', 'MAXLEN', entries, '*', 'field', element),
+        ]);
+      }
+      await run(`rdb backup create ./${whenFull}`);
+      await redis.del(keys);
+      const [other] = (await freePorts(1)) as [NodePorts];
+      const settings = {
+        RDB_MEMORY_LIMIT: '512Mi',
+        RDB_MEMORY_BUDGET_PERCENT: percent,
+        RDB_WHEN_FULL: whenFull,
+      };
+      await using _ = await startLocalCluster({ ports: [other], settings });
+      const ran = await run(`rdb backup restore ./${whenFull} --addresses 127.0.0.1:${other.grpc}`);
+      expect(ran.code, ran.err).to.equal(0);
+      expect(ran.out).not.to.include('warning');
+      const restored = new Redis({ port: other.any });
+      const lengths = await Promise.all([
+        ...[restored.llen('list'), restored.hlen('hash'), restored.scard('set')],
+        ...[restored.zcard('zset'), restored.xlen('stream')],
+      ]).finally(() => restored.disconnect());
+      expect(lengths).to.deep.equal([100, 100, 100, 100, entries]);
+    });
+  }
 
   it('encrypts with a key file, which the restore needs', async () => {
     const [, create = ''] = /^(rdb backup create .*--key-file .*)$/m.exec(page) ?? [];

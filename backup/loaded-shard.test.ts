@@ -144,6 +144,7 @@ describe('a shard that is read by a backup', function () {
         for (const words of commands) restored.push(words.map(textOf).join(' '));
       },
       settle: async () => undefined,
+      evicts: false,
       [Symbol.asyncDispose]: async () => undefined,
     };
     const openWriter = async () => writer;

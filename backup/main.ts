@@ -115,7 +115,7 @@ async function restore(
   print(`${keys} keys restored from ${backup}`);
   // The backup of a full cache can be slightly too large. That must not keep its Service closed.
   const evictions = await cluster.evictions.countNewEvictions();
-  if (evictions > 0) print(`warning: ${evictions} keys are missing: ${evictionReason}`);
+  if (evictions > 0) print(`warning: up to ${evictions} keys are missing: ${evictionReason}`);
   const [first] = problems;
   if (first === undefined) return;
   const refused = problems.reduce((sum, { count }) => sum + count, 0);

@@ -17,7 +17,7 @@ import { LoadedShard } from './loaded-shard.ts';
 import { type Manifest, readManifest, type ShardObject } from './manifest.ts';
 import { decodeShard } from './shard-file.ts';
 
-type Writer = Pick<ClusterWriter, 'write' | 'settle'> & AsyncDisposable;
+type Writer = Pick<ClusterWriter, 'write' | 'settle' | 'evicts'> & AsyncDisposable;
 
 export interface RestoreOptions {
   readonly store: BackupStore;
@@ -175,7 +175,9 @@ async function writeKeys(
       signal.throwIfAborted();
       const key = Buffer.from(entry.key);
       report.keys++;
-      for (const words of commandsOf(shard, entry, wholeBytesMax)) {
+      // A cache would evict other keys instead of refusing `RESTORE`. Only streams lose details in parts.
+      const bytesMax = writer.evicts && entry.type !== 'stream' ? partBytes : wholeBytesMax;
+      for (const words of commandsOf(shard, entry, bytesMax)) {
         await writer.write(database, key, [words]);
       }
     }

@@ -47,6 +47,8 @@ export class ClusterWriter implements AsyncDisposable {
   readonly evictions: EvictionCounter;
   /** The longest value that the cluster accepts. */
   valueBytesMax = defaultValueBytesMax;
+  /** Whether the cluster evicts keys for lack of memory. False if the user can't read its settings. */
+  evicts = false;
 
   private constructor(
     nodes: ReadonlyMap<string, readonly WriterConnection[]>,
@@ -96,9 +98,10 @@ export class ClusterWriter implements AsyncDisposable {
     );
     if (nodes.size > 0) {
       const writer = new ClusterWriter(nodes, topology, options);
-      // The first write reports a broken connection.
-      const setting = await writer.#call(0, 'CONFIG', 'GET', 'proto-max-bulk-len').catch(() => []);
-      if (Array.isArray(setting) && setting.length === 2) writer.valueBytesMax = Number(setting[1]);
+      const bytesMax = await writer.#readSetting('proto-max-bulk-len');
+      writer.valueBytesMax = Number(bytesMax ?? defaultValueBytesMax);
+      const policy = await writer.#readSetting('maxmemory-policy');
+      writer.evicts = policy !== undefined && policy !== 'noeviction';
       return writer;
     }
     throw new RdbError('UNAVAILABLE', `no node accepts Redis clients (${failures.join('; ')})`);
@@ -186,6 +189,12 @@ export class ClusterWriter implements AsyncDisposable {
       if (reply instanceof RdbError) this.#failure ??= reply;
       else if (reply instanceof Error) this.#fail(reply.message);
     });
+  }
+
+  async #readSetting(name: string): Promise<string | undefined> {
+    // The first write reports a broken connection.
+    const setting = await this.#call(0, 'CONFIG', 'GET', name).catch(() => []);
+    return Array.isArray(setting) && setting.length === 2 ? String(setting[1]) : undefined;
   }
 
   async #call(database: number, ...words: Words): Promise<unknown> {
