@@ -15,6 +15,25 @@ describe('a connection to Redis', () => {
     expect(await opening.catch(String)).to.equal('enough');
   });
 
+  for (const reply of [
+    "ERR unknown command 'AUTH', with args beginning with: 'app' 'a-long-sec'",
+    'WRONGPASS a-long-secret is not the password',
+  ]) {
+    it(`hides its password in the reply ${reply}`, async () => {
+      await using server = createServer((socket) =>
+        socket.once('data', () => socket.end(`-${reply}\r\n`)),
+      );
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const { port } = server.address() as AddressInfo;
+      const login = { user: 'app', password: 'a-long-secret' };
+      const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+      const opening = RedisConnection.open({ host: '127.0.0.1', port, login }, options);
+      const failure = await opening.catch(String);
+      expect(failure).to.include(`refuses the login: ${reply.slice(0, 9)}`);
+      expect(failure).not.to.include('a-long');
+    });
+  }
+
   it('refuses an endless line', async () => {
     const line = '+'.repeat(2 ** 21);
     await using server = createServer((socket) =>

@@ -101,7 +101,8 @@ export class RedisConnection implements AsyncDisposable {
         throw new RdbError('UNAVAILABLE', `${name} didn't answer the login within ${timeoutMs} ms`);
       }
       if (!(error instanceof ReplyError)) throw error;
-      throw new RdbError('UNAUTHENTICATED', `${name} refuses the login: ${error.message}`);
+      const why = hidePassword(error.message, password);
+      throw new RdbError('UNAUTHENTICATED', `${name} refuses the login: ${why}`);
     } finally {
       until.removeEventListener('abort', giveUp);
     }
@@ -254,6 +255,12 @@ export class RedisConnection implements AsyncDisposable {
     for (const onReply of waiting) onReply(this.#failure);
     this.#reportProgress();
   }
+}
+
+/** A server without `AUTH` quotes the beginning of the arguments. This text can reach logs and Events. */
+function hidePassword(reply: string, password: string): string {
+  const text = reply.replace(/, with args beginning with:.*/s, '');
+  return password === '' ? text : text.replaceAll(password, '***');
 }
 
 const messageOf = (error: unknown): string =>
