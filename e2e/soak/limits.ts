@@ -34,6 +34,8 @@ export const soakLimits = {
   changeMs: 300_000,
   /** Strings that stay for a whole test on Kubernetes. They take 2 % of the memory. */
   lastingStrings: 10_000,
+  /** Log of a nearly empty node: the 256 MiB that are never compacted, and one file. */
+  emptiedLogBytesMax: 320 * mebibyte,
   /** After this time from the last deletion, a full cluster must accept writes. */
   emptiedMs: 1_000,
   /**

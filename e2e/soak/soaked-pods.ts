@@ -9,7 +9,7 @@ import { type Condition, kubectl } from '../support/kubectl.ts';
 import { operatorLabels, operatorNamespace } from '../support/operator.ts';
 import { type Pod, processOf, signalPod } from '../support/pods.ts';
 import { incarnationsOf, nodeOf, shardsOf } from '../support/shards.ts';
-import { renewVolume } from '../support/volumes.ts';
+import { measureLog, renewVolume } from '../support/volumes.ts';
 import type { Findings } from './findings.ts';
 import { LastingData } from './lasting-data.ts';
 import { soakLimits } from './limits.ts';
@@ -124,8 +124,19 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
 
   /** A cluster that has grown shrinks now, because only now the other nodes have room. */
   async finishRound(): Promise<void> {
+    if (this.#hasVolumes) await this.#awaitShortLogs();
     await this.#findings.duringChange(() => this.#scale(this.nodes));
     for (const fault of await this.#lasting.findFaults()) this.#findings.add('wrong data', fault);
+  }
+
+  /** Call this before the cluster shrinks. A shard that returns would replace a forgotten copy. */
+  async #awaitShortLogs(): Promise<void> {
+    await waitSlowly('the logs of the emptied nodes are short', async () => {
+      const logs = Array.from({ length: this.#nodesNow }, (_, node) => {
+        return measureLog(this.#cluster, node);
+      });
+      return Math.max(...logs) <= soakLimits.emptiedLogBytesMax || `${logs.join(', ')} bytes`;
+    });
   }
 
   #kill(pod: Pod): void {

@@ -121,6 +121,14 @@ export function rememberLog({ name }: FaultCluster, ordinal: number): () => void
   };
 }
 
+/** Returns the length of all files of a node's log. The node can remove files meanwhile. */
+export function measureLog({ name }: FaultCluster, ordinal: number): number {
+  const folder = join(volumeFolder(volumeName(name, ordinal)), 'log');
+  return readdirSync(folder)
+    .map((file) => statSync(join(folder, file), { throwIfNoEntry: false })?.size ?? 0)
+    .reduce((sum, bytes) => sum + bytes, 0);
+}
+
 const volumeName = (cluster: string, ordinal: number): string => `e2e-${cluster}-${ordinal}`;
 
 const sharedVolumeName = (claim: string): string => `e2e-shared-${claim}`;
