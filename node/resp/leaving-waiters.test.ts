@@ -29,16 +29,17 @@ describe('a client that waits for elements', () => {
       await using client = await RawClient.connect(portOf(served));
       const commits = served.commits[0] ?? expect.fail('no node');
       commits.setReplicated(0, true);
-      const { statistics } = firstNode(served);
+      const { services, statistics } = firstNode(served);
+      // The clock stops, because the port any refuses a BLPOP that a busy machine has delayed.
+      const nowMs = services.clock.monotonicMs();
+      Object.assign(services.clock, { monotonicMs: () => nowMs });
       // BLPOP runs after the commit, so the node sees the end of the connection first.
       client.command('SET', 'a', '1').command('WAIT', '0', '0').command('BLPOP', 'k', '0');
       await new Promise<void>((resolve) => client.socket.end(resolve));
       await until(() => statistics.sum('inputBytes') > 0);
       for (let turn = 0; turn < 3; turn++) await nextTurn();
       commits.setReplicated(0, false);
-      // On a busy machine, BLPOP waits so long that the port any refuses it.
-      const refusal = name === 'any' ? '(-ERR the client has closed .*\r\n)?' : '';
-      expect(await client.rest()).to.match(new RegExp(`^\\+OK\r\n:\\d\r\n${refusal}$`));
+      expect(await client.rest()).to.match(/^\+OK\r\n:\d\r\n$/);
       await expectKeptElement(portOf(served));
     });
   }
