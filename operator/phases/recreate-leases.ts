@@ -225,16 +225,30 @@ function planWithVolumes(
  * Lease would hide it for good (rule: recover-by-old-lease).
  */
 function awaitsOtherVolumes(context: Context, shard: number, answers: readonly Holder[]): boolean {
-  const { cluster, observed, tools, nowMs, acceptance, findings } = context;
+  const { observed, acceptance, findings } = context;
   const names = listUnreadVolumes(observed.nodes, answers);
-  const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
-  const subject = `${cluster.metadata.uid}/${shard} other volumes without a Lease`;
-  const state = `${epoch} ${policyForLoss(context)} lacks ${names}`;
-  const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
+  const waitedMs = measureWaitMs(context, { shard, kind: 'other volumes', names });
   if (names.length === 0 || acceptance.shards.has(shard)) return false;
-  if (!isAnyReading(context, names, answers) && nowMs - sinceMs >= limits.copiesMs) return false;
+  if (!isAnyReading(context, names, answers) && waitedMs >= limits.copiesMs) return false;
   for (const name of names) findings.unansweredNodes.add(name);
   return true;
+}
+
+interface VolumeWait {
+  readonly shard: number;
+  readonly kind: 'volumes' | 'other volumes';
+  /** The nodes whose volumes are not read yet. */
+  readonly names: readonly string[];
+}
+
+/** The wait begins again when its nodes or the policy change. */
+function measureWaitMs(context: Context, { shard, kind, names }: VolumeWait): number {
+  const { cluster, tools, nowMs } = context;
+  // The Lease can be deleted several times, and each new one has a higher epoch.
+  const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
+  const subject = `${cluster.metadata.uid}/${shard} ${kind} without a Lease`;
+  const state = `${epoch} ${policyForLoss(context)} lacks ${names}`;
+  return nowMs - tools.history.unchangedSinceMs(subject, state, nowMs);
 }
 
 const listUnreadVolumes = (nodes: readonly ObservedNode[], answers: readonly Holder[]): string[] =>
@@ -269,18 +283,14 @@ function isWaitingForVolumes(
     readonly awaited: readonly ObservedNode[];
   },
 ): boolean {
-  const { cluster, tools, nowMs, acceptance, findings } = context;
+  const { acceptance, findings } = context;
   if (acceptance.shards.has(shard)) return false;
   const names = listUnreadVolumes(awaited, answers);
-  // The Lease can be deleted several times, and each new one has a higher epoch.
-  const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
-  const subject = `${cluster.metadata.uid}/${shard} volumes without a Lease`;
+  const waitedMs = measureWaitMs(context, { shard, kind: 'volumes', names });
   const totalLoss = policyForLoss(context);
-  const state = `${epoch} ${totalLoss} lacks ${names}`;
-  const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
   if (names.length === 0) return false;
   const isReading = isAnyReading(context, names, answers);
-  if (nowMs - sinceMs >= limits.volumesMs && !isReading) {
+  if (waitedMs >= limits.volumesMs && !isReading) {
     if (totalLoss === 'Reset') return false;
     findings.lostShards.add(shard);
     findings.heldShards.add(shard);
