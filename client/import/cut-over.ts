@@ -114,7 +114,7 @@ export class CutOver {
     // The user may have interrupted the import, but not this.
     const signal = AbortSignal.timeout(endPauseMs);
     const failures = [...this.#paused].map(async ([address, pause]) => {
-      // In the npm package, `using` works in a loop only inside of a function.
+      // Keep this function. In the npm package, a `using` directly in the loop would throw an old error again.
       const askOnce = async (): Promise<boolean> => {
         await using source = await connectSource(address, { timeoutMs, signal });
         return await ask(source, pause);

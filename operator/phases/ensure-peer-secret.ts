@@ -45,7 +45,7 @@ export async function ensurePeerSecret(
   return secret;
 }
 
-/** The volumes count more than the memory, because an operator can have started with a wrong Secret. */
+/** The operator may have remembered a wrong seed at its start. So it also accepts the seed of the volumes. */
 async function acceptsSeed(context: Context, hashSeed: string): Promise<boolean> {
   const before = context.tools.history.knownPeerSecret(context.cluster.metadata.uid);
   if (before === undefined || before.hashSeed === hashSeed) return true;
