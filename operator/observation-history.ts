@@ -26,6 +26,7 @@ export class ObservationHistory {
   readonly moves = new MoveProgress();
   readonly operations = new OperationAverages();
   readonly #shards = new Map<string, KnownShard>();
+  readonly #currentLeases = new Map<string, true>();
   readonly #leaseChecksMs = new Map<string, number>();
   readonly #podOfMember = new Map<string, string>();
   readonly #hasPodEnded = new Map<string, true>();
@@ -77,7 +78,9 @@ export class ObservationHistory {
       before.revision === revision &&
       before.assignment.join() === assignment.join();
     if (same) return;
+    if (before === undefined && epoch === 0) this.confirmLease(clusterUid, shard);
     if (before !== undefined && isLaterLease(before, shardState)) {
+      this.#currentLeases.delete(key);
       this.planLeaseCheck(clusterUid, 0);
     }
     const known = { epoch, generation, revision, assignment, inSync, splitEpoch };
@@ -86,6 +89,16 @@ export class ObservationHistory {
 
   lastKnownShard(clusterUid: string, shard: number): KnownShard | undefined {
     return this.#shards.get(`${clusterUid}/${shard}`);
+  }
+
+  /** Records that a shard Lease is not a restored one, because it is new or its leader agrees with it. */
+  confirmLease(clusterUid: string, shard: number): void {
+    setBounded(this.#currentLeases, `${clusterUid}/${shard}`, true);
+  }
+
+  /** True if the Lease was confirmed, and has not gone back since (rule: recover-by-old-lease). */
+  isLeaseCurrent(clusterUid: string, shard: number): boolean {
+    return this.#currentLeases.has(`${clusterUid}/${shard}`);
   }
 
   /** Records when the phase `checkLeases` must ask the nodes again. */

@@ -29,4 +29,17 @@ describe('the choice of a stored copy', () => {
     expect(choose(earlier, restarted, left, best)).to.equal(best);
     expect(choose(earlier, restarted, left)).to.equal(undefined);
   });
+
+  it('takes a copy outside the set only if it continues the log of the best member', () => {
+    const ofMember = copy('demo-0', 'a', [2, 7, 12]);
+    const longer = copy('demo-2', 'd', [2, 7, 13]);
+    expect(choose(ofMember, longer)).to.equal(longer);
+    for (const position of [
+      [2, 7, 12],
+      [2, 6, 90],
+      [1, 7, 90],
+    ] as const) {
+      expect(choose(copy('demo-2', 'd', position), ofMember)).to.equal(ofMember);
+    }
+  });
 });

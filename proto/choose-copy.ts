@@ -21,21 +21,42 @@ export interface StoredCopyName {
   readonly sequence: number;
 }
 
+type LastSet = Pick<ShardLeaseContent, 'inSync' | 'generation'>;
+
 /**
- * Returns the best copy of a member of the set; undefined if there is none. `names`: those of all
- * nodes, for this shard. Every member held all committed writes. But after a power failure, some lack
- * more of the last ones than others. Among equal copies, the first one is the best.
+ * Returns the best of the candidates; undefined if no member has a copy. `names`: those of all nodes, for this
+ * shard. Among equal copies, the first one is the best.
  */
-export function chooseCopy(
-  { inSync, generation }: Pick<ShardLeaseContent, 'inSync' | 'generation'>,
+export const chooseCopy = (
+  set: LastSet,
   names: readonly StoredCopyName[],
-): StoredCopyName | undefined {
-  const [best] = names
-    .filter((name) => name.generation === generation)
-    .filter(({ member }) => inSync.some((one) => sameMember(one, member)))
-    .sort((left, right) => right.epoch - left.epoch || right.sequence - left.sequence);
-  return best;
+): StoredCopyName | undefined => listCandidates(set, names)[0];
+
+/**
+ * Returns the copies that can continue, the newest first. Every member held all committed writes. But after a power
+ * failure, some lack more of the last ones than others.
+ *
+ * A copy outside of the set only counts if it has more entries of the same epoch than the best member. One leader has
+ * written both logs, so it has all writes of that member. Its writer can have joined a later set that a restored
+ * Lease doesn't show (rule: recover-by-old-lease).
+ */
+export function listCandidates(
+  { inSync, generation }: LastSet,
+  names: readonly StoredCopyName[],
+): StoredCopyName[] {
+  const sorted = names.filter((name) => name.generation === generation).sort(newestFirst);
+  const ofMembers = sorted.filter(({ member }) => inSync.some((one) => sameMember(one, member)));
+  const [best] = ofMembers;
+  if (best === undefined) return [];
+  const longer = sorted.filter(
+    ({ epoch, sequence }) => epoch === best.epoch && sequence > best.sequence,
+  );
+  return [...longer, ...ofMembers];
 }
+
+/** This also orders copies of different generations, because every generation begins with a higher epoch. */
+export const newestFirst = (left: StoredCopyName, right: StoredCopyName): number =>
+  right.epoch - left.epoch || right.sequence - left.sequence;
 
 /**
  * Returns the content of the Lease with which the shard continues. Its node loads the copy, and then

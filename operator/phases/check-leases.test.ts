@@ -64,6 +64,20 @@ describe('Leases that were set back to an older state', () => {
     }
   }
 
+  it('count as current only after a leader has agreed with them', async () => {
+    const isCurrent = () => world.tools.history.isLeaseCurrent(world.cluster.metadata.uid, 0);
+    world.restartOperator();
+    await world.reconcile();
+    expect(isCurrent(), 'without a leader').to.equal(false);
+    report();
+    await world.passMinutes(2);
+    expect(isCurrent(), 'with a leader').to.equal(true);
+    world.kubernetes.nodesAct = false;
+    restore('demo-shard-');
+    await world.passMinutes(2);
+    expect(isCurrent(), 'after the restore').to.equal(false);
+  });
+
   for (const prefix of ['demo-shard-', 'demo-']) {
     for (const restarts of [false, true]) {
       it(`stay unchanged until a person deletes them (${prefix}*, new operator: ${restarts})`, async () => {

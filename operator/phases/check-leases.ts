@@ -40,8 +40,21 @@ export async function checkLeases(context: Context): Promise<void> {
     }
   }
   await findOutdatedShards(context, answers);
+  confirmLeases(context, answers);
   const isOutdated = findings.outdatedShards.size > 0;
   history.planLeaseCheck(uid, isOutdated ? 0 : nowMs + limits.leaseCheckMs);
+}
+
+/** The pods and node Leases can be restored ones, too. So only the answer of a leader proves that its Lease is current. */
+function confirmLeases(
+  { observed, findings, cluster, tools }: Context,
+  answers: readonly NodeReplicas[],
+): void {
+  for (const { shard, leading, epoch } of answers.flatMap(({ replicas }) => replicas)) {
+    const isLeader = leading && observed.shards.get(shard)?.content?.epoch === epoch;
+    if (!isLeader || findings.outdatedShards.has(shard)) continue;
+    tools.history.confirmLease(cluster.metadata.uid, shard);
+  }
 }
 
 async function findOutdatedShards(

@@ -2,6 +2,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import { parsedShardLease } from '../parsed-leases.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
 const { Lease } = resourceTypes;
@@ -30,6 +31,8 @@ describe('a stored shard that has moved since its restored Lease', () => {
     });
     for (let write = 0; write < 10; write++) kubernetes.act();
     expect(world.listInSync()).to.deep.equal([[target]]);
+    const parsed = parsedShardLease(world.get(Lease, name)).content;
+    if (!parsed.ok) throw new Error('the Lease is invalid');
     for (const node of nodes) kubernetes.breakPod(node);
     const start = (node: string): void => {
       kubernetes.broken.delete(node);
@@ -39,7 +42,7 @@ describe('a stored shard that has moved since its restored Lease', () => {
       ...{ ...lease, spec: saved.spec },
       metadata: { ...lease.metadata, annotations: saved.metadata.annotations },
     }));
-    return { old, target, start };
+    return { old, target, start, moved: parsed.content };
   }
 
   for (const [isDeleted, isLate] of [
@@ -140,6 +143,22 @@ describe('a stored shard that has moved since its restored Lease', () => {
       if (isLate) start(target);
       await world.passMinutes(2);
       expect(kubernetes.copies.losses, world.eventReasons().join()).to.deep.equal([]);
+    });
+  }
+
+  for (const operator of ['has restarted', 'has seen the later Lease']) {
+    it(`waits for the new node if all old members have their copies, and the operator ${operator}`, async () => {
+      const { target, start, moved } = await restoreAfterMove('Hold', 2);
+      if (operator === 'has restarted') world.restartOperator();
+      else world.tools.history.recordShard(world.cluster.metadata.uid, 0, moved);
+      for (const node of nodes) if (node !== target) start(node);
+      await world.settle();
+      expect(world.reasonOf('Progressing')).to.equal('AwaitingVolumes');
+      world.offsetMs += 40_000;
+      await world.settle();
+      start(target);
+      await world.passMinutes(2);
+      expect(world.kubernetes.copies.losses, world.eventReasons().join()).to.deep.equal([]);
     });
   }
 });

@@ -142,6 +142,7 @@ function planShard(
   const waitedMs = measureMs('volumes', `${totalLoss} lacks ${unread}`);
   const recovery = planRecovery({
     ...{ content, copies, silentMs, totalLoss },
+    isLeaseCurrent: tools.history.isLeaseCurrent(cluster.metadata.uid, loss.shard),
     failingDisks: context.figures && nodesWithFailingDisks(context.figures),
     isAccepted,
     givenUpWriters: acceptance.writers,

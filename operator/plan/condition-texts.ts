@@ -148,7 +148,7 @@ export function awaitedVolumesText(context: Context): string {
   if (ends.length > 0) {
     texts.push(
       ...ends,
-      'spec.failover.totalLoss: Hold prevents that, unless you have accepted the loss',
+      'spec.failover.totalLoss: Hold prevents that, unless the volumes of all members are there or you have accepted the loss',
     );
   }
   const copied = listShards(({ hasCopy }) => hasCopy);

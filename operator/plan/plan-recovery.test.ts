@@ -23,7 +23,7 @@ describe('the plan of a recovery', () => {
     options: Partial<RecoveryInput> = {},
   ) =>
     planRecovery({
-      ...{ content, totalLoss: 'Hold', isAccepted: false, waitedMs: 0 },
+      ...{ content, totalLoss: 'Hold', isAccepted: false, isLeaseCurrent: true, waitedMs: 0 },
       ...options,
       copies: new Map(
         copies.map((one) => (typeof one === 'string' ? [one, []] : [one.member.node, [one]])),
@@ -236,6 +236,35 @@ describe('the plan of a recovery', () => {
       expect(planAfter(waitMs).kind).to.equal(afterwards);
     }
     expect(plan([long, short], { silentMs: new Map([['demo-2', 0]]) }).kind).to.equal('recover');
+  });
+
+  it('waits for the other nodes for a minute if the Lease can be a restored one', () => {
+    const planAfter = (forMs: number) =>
+      plan([long, short], { isLeaseCurrent: false, silentMs: new Map([['demo-2', forMs]]) });
+    expect(planAfter(limits.copiesMs - 1)).to.include({ kind: 'wait', forMs: 1 });
+    expect(planAfter(limits.copiesMs)).to.deep.equal({ kind: 'recover', copy: long, missing: [] });
+  });
+
+  describe('if a copy outside the set has more writes of the same epoch', () => {
+    const longer = copy('demo-2', 4, 30, 'b');
+    const copies = [short, long, longer];
+
+    it('takes it without a person, and keeps it', () => {
+      for (const recoverFrom of [undefined, long.member, longer.member]) {
+        const recovery = plan(copies, { content: { ...content, recoverFrom } });
+        expect(recovery).to.deep.equal({ kind: 'recover', copy: longer, missing: [] });
+      }
+    });
+
+    it('lets a person give it up if its disk fails', () => {
+      const recovering = { ...content, recoverFrom: longer.member };
+      const failing = { content: recovering, failingDisks: ['demo-2'] };
+      expect(plan(copies, failing)).to.include({ copy: longer, substitute: long });
+      const givenUpWriters = new Set([memberText(longer.member)]);
+      expect(plan(copies, { ...failing, givenUpWriters })).to.include({ copy: long });
+      const loading = { ...failing, content: { ...content, recoverFrom: long.member } };
+      expect(plan(copies, loading)).to.include({ copy: long });
+    });
   });
 
   it('does not trust the set of a Lease that is older than a copy', () => {

@@ -9,9 +9,15 @@
  * - **Only a failing disk has the best copy:** the shard waits for that disk, until a person gives up that copy.
  * - **The Lease is older than a copy:** somebody has restored an old state of the API server. Its set
  *   proves nothing, so only the newest copy of all nodes can continue (rule: recover-by-old-lease).
- *   Any node can have it, so a shard without a member's copy waits for the volumes of all nodes.
+ *   Any node can have it. So a shard waits for the volumes of all nodes if a member has no copy, or if the
+ *   operator can't rule out a restore.
  */
-import { chooseCopy, type StoredCopyName } from '@r-db/proto/choose-copy.ts';
+import {
+  chooseCopy,
+  listCandidates,
+  newestFirst,
+  type StoredCopyName,
+} from '@r-db/proto/choose-copy.ts';
 import { memberText, type ShardLeaseContent, sameMember } from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
 import type { TotalLoss } from '../rdbcluster.ts';
@@ -25,6 +31,8 @@ export interface RecoveryInput {
   readonly copies: ReadonlyMap<string, readonly StoredCopyName[]>;
   /** For how many milliseconds each other node has not reported its volume since the loss. */
   readonly silentMs?: ReadonlyMap<string, number>;
+  /** The operator knows that nobody has set the Lease back. */
+  readonly isLeaseCurrent: boolean;
   /** Nodes whose disks store nothing, so that they can't begin a generation. */
   readonly failingDisks?: readonly string[] | undefined;
   readonly totalLoss: TotalLoss;
@@ -73,11 +81,10 @@ export function planRecovery(input: RecoveryInput): Recovery {
   const isGivenUp = ({ member }: StoredCopyName) =>
     givenUpWriters?.has(memberText(member)) === true;
   const isUsable = (name: StoredCopyName) => !isGivenUp(name) && !isOnFailingDisk(input, name);
-  const isOfMember = chooseCopy(content, [copy]) !== undefined;
-  if (isUsable(copy) || !isOfMember) return recovery;
   // Members only lack the writes that were on the way to their disks. Other copies can be much older.
-  const usable = sortByPreference(input).filter(isUsable);
-  const substitute = chooseCopy(content, usable);
+  const candidates = listCandidates(content, sortByPreference(input));
+  if (isUsable(copy) || !candidates.includes(copy)) return recovery;
+  const substitute = candidates.find(isUsable);
   if (substitute === undefined) return recovery;
   const isLoading = sameMember(content.recoverFrom, substitute.member);
   if (!isGivenUp(copy) && !isLoading) return { ...recovery, substitute };
@@ -116,7 +123,8 @@ function planBestCopy(input: RecoveryInput): Recovery {
     return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
   }
   // The Lease can be a restored one, and the shard can have moved since. Only the volume of its new node shows that.
-  if ((best === undefined || hasMemberWithoutCopy(input)) && chosen === undefined) {
+  const canBeRestored = best === undefined || hasMemberWithoutCopy(input) || !input.isLeaseCurrent;
+  if (canBeRestored && chosen === undefined) {
     const wait = awaitSilentNodes(input, waitMs);
     if (wait !== undefined) return wait;
   }
@@ -175,10 +183,3 @@ export function unreadVolumes({
   const nodes = [...content.inSync, content.recoverFrom].flatMap((member) => member?.node ?? []);
   return [...new Set(nodes)].filter((node) => !copies.has(node));
 }
-
-/**
- * The newest copy of any node can be much older than the last write. Every generation begins with a
- * higher epoch.
- */
-export const newestFirst = (left: StoredCopyName, right: StoredCopyName): number =>
-  right.epoch - left.epoch || right.sequence - left.sequence;

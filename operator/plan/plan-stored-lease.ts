@@ -6,8 +6,8 @@
  * `recoverShards` decides, as after the loss of all pods with an undamaged Lease. If nobody knows that
  * set, the Lease lists the writers of the newest generation.
  */
+import { newestFirst } from '@r-db/proto/choose-copy.ts';
 import { type Member, memberText, sameMember } from '@r-db/proto/leases.ts';
-import { newestFirst } from './plan-recovery.ts';
 import {
   latestInSyncSet,
   type RecreatedLease,

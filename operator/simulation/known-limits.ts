@@ -1,5 +1,4 @@
 /** The losses that the docs admit. The simulation of outages reports them by name, and doesn't count them as violations. */
-import { type Member, sameMember } from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
 import type { World, WorldApi } from '../testing/world.ts';
 import { nodeNames, type StoredNodes } from './stored-nodes.ts';
@@ -11,11 +10,6 @@ export interface LossFacts {
   readonly isReset: boolean;
   /** `chosen`: a copy that the operator has named. `own`: the copy of the only member. */
   readonly source: 'chosen' | 'own' | 'empty';
-  readonly haveMembersCopies: boolean;
-  /** A node with the last write has reported its volume. */
-  readonly isReported: boolean;
-  /** The reported copies with the last write are outside of the set, and the one that continues has the same epoch. */
-  readonly isSameEpoch: boolean;
   /** All nodes with the last write have been late for this time. A wrong Secret or a slow read doesn't count. */
   readonly delayMs: number;
 }
@@ -30,13 +24,6 @@ const knownLimits: Readonly<Record<string, (facts: LossFacts) => boolean>> = {
     leases === 'restored' && source === 'own',
   'a restored set with a copy waits for a minute': ({ leases, source, delayMs }) =>
     leases.startsWith('restored') && source === 'chosen' && delayMs >= limits.copiesMs,
-  'a restored set with all of its copies waits for no other node': (facts) =>
-    facts.leases === 'restored' &&
-    facts.source === 'chosen' &&
-    facts.haveMembersCopies &&
-    !facts.isReported,
-  'only a later epoch shows that a set is old': ({ leases, isReported, isSameEpoch }) =>
-    leases !== 'none' && isReported && isSameEpoch,
 };
 
 export const findKnownLimit = (facts: LossFacts): string | undefined =>
@@ -51,27 +38,15 @@ interface OutageState {
 /** Describes the loss that would occur if the nodes acted on the current Lease of this shard. */
 export function collectLossFacts(shard: number, { world, nodes, leases }: OutageState): LossFacts {
   const copies = nodeNames.flatMap((node) => world.kubernetes.copies.namesOf(node, shard));
-  const findCopy = (writer: Member | undefined) =>
-    copies.find(({ member }) => sameMember(writer, member));
   const last = Math.max(...copies.map(({ sequence }) => sequence));
   const latest = copies.filter(({ sequence }) => sequence === last);
-  const reported = latest.filter(
-    ({ member }) => world.answers.get(member.node)?.replicas[shard]?.storedCopy,
-  );
   const holders = latest.map(({ member }) => member.node);
   const { inSync = [], recoverFrom } = nodes.readLease(shard) ?? {};
   const unchosen = inSync.length === 0 ? 'empty' : 'own';
-  const sourceEpoch = findCopy(recoverFrom ?? inSync[0])?.epoch;
   return {
     leases,
     isReset: world.cluster.spec.failover.totalLoss === 'Reset',
     source: recoverFrom === undefined ? unchosen : 'chosen',
-    haveMembersCopies: inSync.every(findCopy),
-    isReported: reported.length > 0,
-    isSameEpoch: reported.every(
-      ({ member, epoch }) =>
-        epoch === sourceEpoch && !inSync.some((one) => sameMember(one, member)),
-    ),
     delayMs: Math.min(...holders.map((node) => nodes.measureDelayMs(node))),
   };
 }
