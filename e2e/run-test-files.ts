@@ -29,6 +29,7 @@ const stages: readonly (readonly Sequence[])[] = [
     // Only one PolicyEngine can run at a time.
     ['import.own.e2e.ts', 'network-policy.own.e2e.ts'],
     ['hibernation.own.e2e.ts'],
+    ['restored-leases.own.e2e.ts'],
     ['invalid.e2e.ts'],
     ['pictures.own.e2e.ts'],
     ['image.own.e2e.ts'],

@@ -8,19 +8,20 @@ import { cut, heal } from '../cluster/faults.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { respConnect } from '../history/resp-store.ts';
 import { readObject } from '../support/api-server.ts';
+import { patchSpec, waitForCondition } from '../support/cluster-object.ts';
 import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
 import { Filler } from '../support/filler.ts';
 import {
   apply,
   type Condition,
   deleteNamespace,
-  getItems,
   kubectl,
   makeNamespace,
   tryKubectl,
   wait,
 } from '../support/kubectl.ts';
 import { operatorPods, requireOperator } from '../support/operator.ts';
+import { saveLeases } from '../support/saved-leases.ts';
 
 const namespace = 'e2e-admin';
 const againMs = 60_000;
@@ -63,26 +64,11 @@ describe('administrators', function administrators() {
     return (await readObject<{ status?: Status }>('RDbCluster', { namespace, name })).status ?? {};
   }
 
-  /** Waits until the condition has the reason, and returns its message. */
-  async function waitForReason(
-    name: string,
-    type: string,
-    reason: string,
-    withinMs = againMs,
-  ): Promise<string> {
-    let message = '';
-    await waitUntil(`${name} has ${type}=${reason}`, withinMs, async () => {
-      const condition = (await status(name)).conditions?.find((one) => one.type === type);
-      message = condition?.message ?? '';
-      return condition?.reason === reason;
-    });
-    return message;
-  }
-
+  const waitForReason = (name: string, type: string, reason: string, withinMs = againMs) =>
+    waitForCondition({ namespace, name }, { type, reason }, withinMs);
   const ready = (name: string) =>
     wait('condition=Ready', againMs / 1000, ...inNamespace, `rdb/${name}`);
-  const patch = (name: string, spec: object) =>
-    kubectl('patch', 'rdb', name, ...inNamespace, '--type=merge', '-p', JSON.stringify({ spec }));
+  const patch = (name: string, spec: object) => patchSpec({ namespace, name }, spec);
   const rdb = (pod: string, ...args: string[]) =>
     tryKubectl(['exec', ...inNamespace, pod, '--', 'rdb', ...args]);
 
@@ -130,20 +116,14 @@ describe('administrators', function administrators() {
   it('repair old Leases as after a restore of etcd, and lose nothing', async () => {
     await makeCluster(namespace, 'old', small);
     const selector = 'rdb.dev/cluster=old';
-    const saved = await getItems('lease', '-l', selector, ...inNamespace);
+    const restoreLeases = await saveLeases({ namespace, selector });
     await kubectl('delete', 'pod', 'old-1', ...inNamespace);
     await wait('create', againMs / 1000, ...inNamespace, 'pod/old-1');
     await wait('condition=Ready', againMs / 1000, ...inNamespace, 'pod/old-1');
     await waitUntilStable({ namespace, name: 'old' }, 120);
     const keys = ['a', 'b', 'c', 'd'];
     for (const key of keys) expect((await rdb('old-0', 'set', key, 'new')).code).to.equal(0);
-    for (const { metadata, spec } of saved) {
-      const edits = JSON.stringify([
-        { op: 'replace', path: '/metadata/annotations', value: metadata.annotations },
-        { op: 'replace', path: '/spec', value: spec },
-      ]);
-      await kubectl('patch', 'lease', metadata.name, ...inNamespace, '--type=json', '-p', edits);
-    }
+    await restoreLeases();
     await waitForReason('old', 'Degraded', 'LeasesOutdated');
     await kubectl('delete', 'lease', '-l', `${selector},rdb.dev/kind=Shard`, ...inNamespace);
     await waitUntilStable({ namespace, name: 'old' }, 120);

@@ -3,29 +3,21 @@
  * is deleted, and a new one continues with its data.
  */
 import { expect } from 'chai';
-import { Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
-import { readObject } from '../support/api-server.ts';
-import { demoObject, makeCluster, nodeHost, nodePods, waitUntilStable } from '../support/demo.ts';
+import { patchSpec, waitForCondition } from '../support/cluster-object.ts';
+import { demoObject, makeCluster, nodePods, waitUntilStable } from '../support/demo.ts';
 import { readCommands, runShell } from '../support/documented-commands.ts';
 import { testEnvironment } from '../support/environment.ts';
-import {
-  apply,
-  type Condition,
-  deleteNamespace,
-  getItems,
-  kubectl,
-  makeNamespace,
-} from '../support/kubectl.ts';
+import { apply, deleteNamespace, getItems, kubectl, makeNamespace } from '../support/kubectl.ts';
 import { requireOperator } from '../support/operator.ts';
+import { expectSampleKeys, writeSampleKeys } from '../support/sample-keys.ts';
 import { deleteVolumes, makeVolumes, persistence } from '../support/volumes.ts';
 
 const stored = { namespace: 'e2e-volumes', name: 'sleepy', nodes: 5, shards: 12 };
 const { namespace, name } = stored;
 const cluster = { ...stored, replicationFactor: 3 };
 const againMs = 180_000;
-const keys = Array.from({ length: 500 }, (_, index) => `key:${index}`);
 
 describe('a cluster with volumes', function volumes() {
   this.timeout(2 * againMs);
@@ -36,42 +28,14 @@ describe('a cluster with volumes', function volumes() {
     await makeVolumes(cluster);
     await makeNamespace(namespace);
     await makeCluster(namespace, name, { nodes: 3, replicationFactor: 3 }, 120);
-    await writeAll('first');
+    await writeSampleKeys(cluster, 'first');
   });
   after(async () => {
     await deleteNamespace(namespace);
     await deleteVolumes(cluster);
   });
 
-  /** The port `any` of a node accepts commands for all shards. */
-  async function withClient<T>(use: (client: Redis) => Promise<T>): Promise<T> {
-    const client = new Redis({ host: nodeHost(namespace, name, 0), port: 6380 });
-    client.on('error', () => {});
-    try {
-      return await use(client);
-    } finally {
-      client.disconnect();
-    }
-  }
-  const writeAll = (value: string) =>
-    withClient((client) => Promise.all(keys.map((key) => client.set(key, `${key} ${value}`))));
-  async function expectAll(value: string): Promise<void> {
-    const found = await withClient((client) => Promise.all(keys.map((key) => client.get(key))));
-    expect(found).to.deep.equal(keys.map((key) => `${key} ${value}`));
-  }
-
-  const patch = (spec: object) =>
-    kubectl(
-      ...['patch', 'rdb', name, '-n', namespace, '--type=merge'],
-      ...['-p', JSON.stringify({ spec })],
-    );
-  const reasonOf = async (type: string) => {
-    const { status } = await readObject<{ status: { conditions: readonly Condition[] } }>(
-      'RDbCluster',
-      { namespace, name },
-    );
-    return status.conditions.find((condition) => condition.type === type)?.reason;
-  };
+  const patch = (spec: object) => patchSpec(cluster, spec);
   const ready = () => waitUntilStable({ namespace, name }, againMs / 1000);
   const claims = async () =>
     (await getItems('pvc', '-n', namespace)).map(({ metadata }) => metadata.name).sort();
@@ -93,24 +57,22 @@ describe('a cluster with volumes', function volumes() {
     expect(await claims()).to.deep.equal([0, 1, 2, 3].map((ordinal) => `data-${name}-${ordinal}`));
     const pods = await nodePods(namespace, name);
     for (const pod of pods) expect(JSON.stringify(pod)).to.contain('persistentVolumeClaim');
-    await expectAll('first');
+    await expectSampleKeys(cluster, 'first');
   });
 
   it('stops and starts again with all data', async () => {
-    await writeAll('second');
+    await writeSampleKeys(cluster, 'second');
     const before = await inSyncSets();
     await patch({ hibernate: true });
     await waitUntil('all pods have ended', againMs, async () => {
       return (await nodePods(namespace, name)).length === 0;
     });
-    await waitUntil('the status shows it', againMs, async () => {
-      return (await reasonOf('Ready')) === 'Hibernating';
-    });
+    await waitForCondition(cluster, { type: 'Ready', reason: 'Hibernating' }, againMs);
     // No node has left its in-sync sets.
     expect(await inSyncSets()).to.deep.equal(before);
     await patch({ hibernate: false });
     await ready();
-    await expectAll('second');
+    await expectSampleKeys(cluster, 'second');
   });
 
   it('gets a volume for a new node, and loses those of nodes that leave', async () => {
@@ -120,7 +82,7 @@ describe('a cluster with volumes', function volumes() {
     await patch({ nodes: 3 });
     await ready();
     await waitUntil('the volumes are gone', againMs, async () => (await claims()).length === 3);
-    await expectAll('second');
+    await expectSampleKeys(cluster, 'second');
   });
 
   const retained = { ...persistence, whenDeleted: 'Retain' };
@@ -143,12 +105,12 @@ describe('a cluster with volumes', function volumes() {
   it('is deleted, and a new one continues with its volumes', async () => {
     await patch({ persistence: retained });
     await ready();
-    await writeAll('third');
+    await writeSampleKeys(cluster, 'third');
     await kubectl('delete', 'rdb', name, '-n', namespace);
     await adoptVolumes();
-    await expectAll('third');
-    await writeAll('fourth');
-    await expectAll('fourth');
+    await expectSampleKeys(cluster, 'third');
+    await writeSampleKeys(cluster, 'fourth');
+    await expectSampleKeys(cluster, 'fourth');
   });
 
   it('continues with its volumes after the loss of all Secrets, as the docs describe', async () => {
@@ -159,6 +121,6 @@ describe('a cluster with volumes', function volumes() {
     const image = `image=${testEnvironment().image}\n`;
     await runShell(image + commands.replaceAll('demo', name), stored);
     await adoptVolumes();
-    await expectAll('fourth');
+    await expectSampleKeys(cluster, 'fourth');
   });
 });

@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
+import { patchSpec } from '../support/cluster-object.ts';
 import { makeCluster, nodePods } from '../support/demo.ts';
 import { testEnvironment } from '../support/environment.ts';
 import {
@@ -55,8 +56,7 @@ describe('the NetworkPolicy of a cluster', function () {
     const wrapped = `(async () => { ${script} })()`;
     return JSON.parse(await kubectl('exec', pod, '-n', home, '--', 'node', '-e', wrapped));
   }
-  const patch = (spec: object) =>
-    kubectl('patch', 'rdb', name, '-n', namespace, '--type=merge', '-p', JSON.stringify({ spec }));
+  const patch = (spec: object) => patchSpec({ namespace, name }, spec);
   const opened = (wanted: readonly number[]) =>
     waitUntil(`a stranger reaches ${wanted.join()}`, changedMs, async () => {
       const open = await openFrom('stranger');

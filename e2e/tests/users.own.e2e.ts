@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 import { tryCommand, waitUntil } from '../cluster/run-command.ts';
 import { readObject } from '../support/api-server.ts';
+import { patchSpec } from '../support/cluster-object.ts';
 import { makeCluster, nodeHost, nodePods } from '../support/demo.ts';
 import {
   apply,
@@ -59,8 +60,7 @@ describe('users and TLS', function () {
   }
   const tls = () => ['--tls', '--cacert', join(folder, 'ca.crt')];
   const as = (user: string, password: string) => ['--user', user, '--pass', password];
-  const patch = (spec: object) =>
-    kubectl('patch', 'rdb', name, '-n', namespace, '--type=merge', '-p', JSON.stringify({ spec }));
+  const patch = (spec: object) => patchSpec({ namespace, name }, spec);
   const condition = async (type: string) => {
     const { status } = await readObject<{ status: { conditions: Condition[] } }>('RDbCluster', {
       namespace,
