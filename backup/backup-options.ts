@@ -75,10 +75,17 @@ function openStore(store: string, environment: NodeJS.ProcessEnv): BackupStore {
   if (!accessKeyId || !secretAccessKey) {
     throw new BackupError('S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
   }
+  const endpoint = readVariable('AWS_ENDPOINT_URL');
+  // Otherwise the error of each request would quote the password.
+  if (endpoint?.includes('@')) {
+    throw new BackupError(
+      'AWS_ENDPOINT_URL must not contain a login. Use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+    );
+  }
   return new S3Store({
     ...{ bucket, prefix, accessKeyId, secretAccessKey },
     sessionToken: readVariable('AWS_SESSION_TOKEN'),
-    endpoint: readVariable('AWS_ENDPOINT_URL'),
+    endpoint,
     region: readVariable('AWS_REGION') ?? 'us-east-1',
   });
 }

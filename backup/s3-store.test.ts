@@ -58,6 +58,15 @@ describe('the S3 store', function () {
     expect(await given?.store.list()).to.deep.equal([]);
   });
 
+  it('refuses a login in the endpoint, without quoting it', async () => {
+    const error = await readArguments(['list', 's3://backups/empty'], {
+      AWS_ACCESS_KEY_ID: login.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: login.secretAccessKey,
+      AWS_ENDPOINT_URL: 'http://user:hidden@127.0.0.1',
+    }).catch(String);
+    expect(error).to.contain('must not contain a login').and.not.contain('hidden');
+  });
+
   async function* chunks(bytes: number): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < bytes; at += 1_000_000) {
       yield Buffer.alloc(Math.min(1_000_000, bytes - at), at / 1_000_000);

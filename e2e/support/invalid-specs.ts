@@ -10,9 +10,15 @@ interface Row {
 
 const memory = (limit: string, more: object = {}) => ({ limits: { memory: limit, ...more } });
 
-const wrongS3 = { bucket: 's3://b', prefix: 'nightly/', endpoint: 'minio:9000', region: 'EU' };
+const wrongS3 = [
+  ['bucket', 's3://b'],
+  ['prefix', 'nightly/'],
+  ['endpoint', 'minio:9000'],
+  ['endpoint', 'https://user:password@minio:9000'],
+  ['region', 'EU'],
+] as const;
 const wrongStores = (specOf: (store: object) => Row['spec']): Row[] =>
-  Object.entries(wrongS3).map(([field, value]) => ({
+  wrongS3.map(([field, value]) => ({
     why: `${value} as the ${field}`,
     spec: specOf({ s3: { bucket: 'backups', secretName: 'login', [field]: value } }),
     message: new RegExp(`s3\\.${field}.* ${field} is a \\w+ such as`),
