@@ -26,10 +26,15 @@ describe('a recreated Lease of a shard on volumes', () => {
   ];
 
   it('lists the last in-sync set that the operator has seen', () => {
-    const lastKnown = { epoch: 9, generation: 2, revision: 5, inSync: [a] };
+    const lastKnown = { epoch: 9, generation: 2, revision: 5, inSync: [b] };
     expect(planStoredLease({ answers, lastKnown }, recreated)).to.deep.equal({
-      ...{ epoch: 1_000, generation: 2, inSync: [a], isSetKnown: true },
+      ...{ epoch: 1_000, generation: 2, inSync: [b], isSetKnown: true },
     });
+  });
+
+  it('adds the writer of a copy with more entries of the same epoch', () => {
+    const lastKnown = { epoch: 9, generation: 2, revision: 5, inSync: [a] };
+    expect(planStoredLease({ answers, lastKnown }, recreated).inSync).to.deep.equal([a, b]);
   });
 
   for (const lastKnown of [undefined, { epoch: 5, generation: 1, revision: 5, inSync: [c] }]) {

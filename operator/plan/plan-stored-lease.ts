@@ -6,7 +6,7 @@
  * `recoverShards` decides, as after the loss of all pods with an undamaged Lease. If nobody knows that
  * set, the Lease lists the writers of the newest generation.
  */
-import { newestFirst } from '@r-db/proto/choose-copy.ts';
+import { chooseCopy, newestFirst } from '@r-db/proto/choose-copy.ts';
 import { type Member, memberText, sameMember } from '@r-db/proto/leases.ts';
 import {
   latestInSyncSet,
@@ -36,13 +36,19 @@ export function planStoredLease(
     const ofMembers = copies.filter(({ member }) => members.some((one) => sameMember(one, member)));
     const generations = ofMembers.map(({ generation }) => generation);
     const generation = Math.max(lastKnown?.generation ?? 1, ...generations);
+    // The operator can have missed a later member. If only an earlier one were listed, its node would continue alone.
+    const best = chooseCopy({ inSync: members, generation }, copies)?.member;
+    const inSync = best && !isRunning(best) ? removeDuplicates([...members, best]) : members;
     // The known set can come from a restored Lease. Without a copy of a member, any node can have the data.
-    return { epoch, generation, inSync: members, isSetKnown: ofMembers.length > 0 };
+    return { epoch, generation, inSync, isSetKnown: ofMembers.length > 0 };
   }
   const generation = newest?.generation ?? 1;
   const writers = copies
     .filter((copy) => copy.generation === generation && !isRunning(copy.member))
     .map(({ member }) => member);
-  const inSync = [...new Map(writers.map((one) => [memberText(one), one])).values()];
-  return { epoch, generation, inSync, isSetKnown: false };
+  return { epoch, generation, inSync: removeDuplicates(writers), isSetKnown: false };
 }
+
+const removeDuplicates = (members: readonly Member[]): Member[] => [
+  ...new Map(members.map((one) => [memberText(one), one])).values(),
+];

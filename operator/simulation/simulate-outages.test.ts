@@ -82,6 +82,13 @@ describe('a simulated outage of a cluster with volumes', () => {
     }).timeout(120_000);
   }
 
+  it('loses nothing if the power fails just after a node has joined, and the Leases are deleted', async () => {
+    const steps: OutageStep[] = [['nodes', 5], ['wait', 12], ['power-failure'], ['delete-leases']];
+    const plan = { seed: 492, nodes: 1, copies: 1, totalLoss: 'Reset', steps } as const;
+    const { violation, limit } = await runOutage(plan);
+    expect(violation ?? limit).to.equal(undefined);
+  }).timeout(120_000);
+
   it('names the known limit if the new nodes are later than the wait', async () => {
     const late = [2, 3, 4].map((node): OutageStep => ['late', node, 700]);
     const steps = [...late, ...restoreWhileStopped];
