@@ -39,7 +39,7 @@ export const annotations = {
   clusterId: 'rdb.dev/cluster-id',
   /** On pod templates, set by `kubectl rollout restart`: the time of the last request. */
   restartedAt: 'kubectl.kubernetes.io/restartedAt',
-  /** On the StatefulSet of a hibernating cluster: UIDs of the pods that have ended. */
+  /** On the StatefulSet of a hibernating cluster: the members that have ended, with the UIDs of their pods. */
   endedPods: 'rdb.dev/ended-pods',
   /** On the StatefulSet: time of the last retry to create pods. */
   podRetry: 'rdb.dev/pod-retry',

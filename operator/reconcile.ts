@@ -12,6 +12,7 @@
  * three run.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { recordEndedPods } from './ended-pods.ts';
 import { messageOf } from './errors.ts';
 import { endBackups, runBackups } from './jobs/run-backups.ts';
 import { endImports, runImports } from './jobs/run-imports.ts';
@@ -26,7 +27,7 @@ import { checkCertificates } from './phases/check-certificates.ts';
 import { checkLeases } from './phases/check-leases.ts';
 import { templateOf } from './phases/choose-pod-template.ts';
 import { ensurePeerSecret } from './phases/ensure-peer-secret.ts';
-import { endedPodsOf, hibernate } from './phases/hibernate.ts';
+import { hibernate } from './phases/hibernate.ts';
 import { retainVolumes } from './phases/manage-volumes.ts';
 import { moveEmptyPod } from './phases/move-empty-pod.ts';
 import { ensureDisruptionBudget, provisionObjects } from './phases/provision-objects.ts';
@@ -269,9 +270,10 @@ function recordLostShards({ observed, findings, tools, nowMs }: Context): void {
 }
 
 /** Records facts that the API server may no longer show when the operator needs them. */
-function recordHistory({ observed, cluster, tools }: Context): void {
+function recordHistory(context: Context): void {
+  const { observed, cluster, tools } = context;
   const { history } = tools;
-  for (const uid of endedPodsOf(observed.statefulSet)) history.recordEndedPod(uid);
+  recordEndedPods(context);
   for (const { pod, lease } of observed.nodes) {
     if (pod !== undefined) history.recordPod(pod);
     const { member, podUid } = lease?.content ?? {};

@@ -88,6 +88,38 @@ describe('hibernation', () => {
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
   });
 
+  for (const isInterrupted of [false, true]) {
+    it(`needs no person if the operator restarts while the new pods start (interrupted: ${isInterrupted})`, async () => {
+      const hibernate = async (): Promise<void> => {
+        world.editSpec({ hibernate: true });
+        for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
+        await world.settle();
+      };
+      /** The new pods take their node Leases, but the operator doesn't reach them yet. */
+      const startPods = async (): Promise<void> => {
+        world.silent = true;
+        world.editSpec({ hibernate: false });
+        await world.settle();
+        expect(pods()).to.have.length(3);
+      };
+      world.create({ replicationFactor: 3, persistence });
+      await world.settle();
+      await hibernate();
+      if (isInterrupted) {
+        await startPods();
+        await hibernate();
+        await world.passMinutes(2);
+        expect(pods()).to.have.length(0);
+      }
+      await startPods();
+      world.restartOperator();
+      world.silent = false;
+      await world.passMinutes(2);
+      expect(world.reasonOf('Ready'), world.condition('Degraded')?.message).to.equal('Ready');
+      expect(world.kubernetes.copies.losses).to.deep.equal([]);
+    });
+  }
+
   it('ends with all data if it was interrupted before the pods could start', async () => {
     const failover = { ...defaultSpec.failover, totalLoss: 'Reset' } as const;
     world.create({ replicationFactor: 3, persistence, failover });

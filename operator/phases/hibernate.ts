@@ -8,7 +8,8 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { shardsMax } from '@r-db/proto/limits.ts';
 import { applyObject, tryWrite } from '../apply-object.ts';
-import { annotationOf, type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
+import { formatEndedPods } from '../ended-pods.ts';
+import { annotationOf, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
@@ -48,10 +49,7 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   const set = observed.statefulSet;
   if (isApplied === undefined || set === undefined) return true;
   findings.statefulSet = set;
-  const ended = observed.nodes
-    .map(({ lease }) => lease?.content?.podUid ?? '')
-    .filter((uid) => tools.history.hasPodEnded(uid))
-    .join();
+  const ended = formatEndedPods(context);
   if (set.spec?.['replicas'] === 0 && (annotationOf(set, annotations.endedPods) ?? '') === ended) {
     return true;
   }
@@ -100,13 +98,4 @@ function recordStoppedShards({ cluster, observed, tools }: Context): void {
     const { generation } = content;
     tools.history.recordHibernation(cluster.metadata.uid, { shard, generation });
   }
-}
-
-/**
- * Returns the UIDs of the pods that have certainly ended. Otherwise an operator that restarts meanwhile
- * could not know that nobody serves the shards any more.
- */
-export function endedPodsOf(statefulSet: KubernetesObject | undefined): readonly string[] {
-  const text = statefulSet && annotationOf(statefulSet, annotations.endedPods);
-  return text === undefined || text === '' ? [] : text.split(',');
 }

@@ -1,0 +1,38 @@
+/**
+ * Keeps the proof that the members of a hibernating cluster have ended, in an annotation of its StatefulSet. Otherwise an
+ * operator that restarts could not know that nobody serves the shards any more. Each entry also names the member,
+ * because new pods overwrite the node Leases before the shards continue.
+ */
+import { memberOf } from '@r-db/proto/lease-fields.ts';
+import { memberText } from '@r-db/proto/leases.ts';
+import { annotationOf } from './kubernetes-objects.ts';
+import { annotations } from './object-names.ts';
+import type { Context } from './reconcile-context.ts';
+
+/** Returns the annotation: `<member>=<UID of its pod>,...` for all members of Leases whose pods have certainly ended. */
+export function formatEndedPods({ observed, cluster, tools: { history } }: Context): string {
+  const members = [
+    ...observed.nodes.flatMap(({ lease }) => lease?.content?.member ?? []),
+    ...[...observed.shards.values()].flatMap(({ content }) => [
+      ...(content?.inSync ?? []),
+      ...(content?.eligible ?? []),
+    ]),
+  ];
+  const entries = members.flatMap((member) => {
+    const uid = history.podUidOf(cluster.metadata.uid, member);
+    return uid !== undefined && history.hasPodEnded(uid) ? `${memberText(member)}=${uid}` : [];
+  });
+  return [...new Set(entries)].sort().join();
+}
+
+/** Adds the entries of the annotation to the history. */
+export function recordEndedPods({ observed, cluster, tools: { history } }: Context): void {
+  const text = observed.statefulSet && annotationOf(observed.statefulSet, annotations.endedPods);
+  for (const entry of text?.split(',') ?? []) {
+    const [name = '', uid] = entry.split('=');
+    const member = memberOf(name);
+    if (member === undefined || uid === undefined) continue;
+    history.recordMember(cluster.metadata.uid, member, uid);
+    history.recordEndedPod(uid);
+  }
+}
