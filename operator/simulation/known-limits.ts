@@ -1,4 +1,5 @@
 /** The losses that the docs admit. The simulation of outages reports them by name, and doesn't count them as violations. */
+import { sameMember } from '@r-db/proto/leases.ts';
 import { limits } from '../limits.ts';
 import type { World, WorldApi } from '../testing/world.ts';
 import { nodeNames, type StoredNodes } from './stored-nodes.ts';
@@ -10,9 +11,24 @@ export interface LossFacts {
   readonly isReset: boolean;
   /** `chosen`: a copy that the operator has named. `own`: the copy of the only member. */
   readonly source: 'chosen' | 'own' | 'empty';
+  readonly haveMembersCopies: boolean;
+  /** A node with the last write has reported its volume. */
+  readonly isReported: boolean;
   /** All nodes with the last write have been late for this time. A wrong Secret or a slow read doesn't count. */
   readonly delayMs: number;
+  /** A wrong Secret keeps all nodes from starting. */
+  readonly areStartsBlocked: boolean;
+  /** The operator has not seen the Lease go back. */
+  readonly isLeaseTrusted: boolean;
 }
+
+const isCompleteRestoredSet = ({
+  leases,
+  source,
+  haveMembersCopies,
+  isReported,
+}: LossFacts): boolean =>
+  leases === 'restored' && source === 'chosen' && haveMembersCopies && !isReported;
 
 const knownLimits: Readonly<Record<string, (facts: LossFacts) => boolean>> = {
   // docs/persistence.md describes these.
@@ -24,6 +40,10 @@ const knownLimits: Readonly<Record<string, (facts: LossFacts) => boolean>> = {
     leases === 'restored' && source === 'own',
   'a restored set with a copy waits for a minute': ({ leases, source, delayMs }) =>
     leases.startsWith('restored') && source === 'chosen' && delayMs >= limits.copiesMs,
+  'a restored set with all of its copies waits no longer for a wrong Secret': (facts) =>
+    isCompleteRestoredSet(facts) && facts.areStartsBlocked,
+  'the operator has missed the changes that a restore took back': (facts) =>
+    isCompleteRestoredSet(facts) && facts.isLeaseTrusted,
 };
 
 export const findKnownLimit = (facts: LossFacts): string | undefined =>
@@ -47,6 +67,10 @@ export function collectLossFacts(shard: number, { world, nodes, leases }: Outage
     leases,
     isReset: world.cluster.spec.failover.totalLoss === 'Reset',
     source: recoverFrom === undefined ? unchosen : 'chosen',
+    haveMembersCopies: inSync.every((one) => copies.some(({ member }) => sameMember(one, member))),
+    isReported: holders.some((node) => world.answers.get(node)?.replicas[shard]?.storedCopy),
     delayMs: Math.min(...holders.map((node) => nodes.measureDelayMs(node))),
+    areStartsBlocked: !nodes.canStart,
+    isLeaseTrusted: world.tools.history.isLeaseCurrent(world.cluster.metadata.uid, shard),
   };
 }
