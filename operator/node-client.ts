@@ -3,7 +3,6 @@
  * prove that they have the key of the cluster (proto/operator-questions.ts).
  */
 import { once } from 'node:events';
-import { type IncomingMessage, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { sharedLookup as lookup } from '@r-db/kubernetes/shared-lookup.ts';
@@ -17,6 +16,7 @@ import {
   type Question,
 } from '@r-db/proto/operator-questions.ts';
 import { limits } from './limits.ts';
+import { readBounded, sendRequest } from './pod-request.ts';
 
 /** Address and expected identity of a node. */
 export interface NodeTarget extends Omit<Question, 'path' | 'channel'> {
@@ -55,7 +55,8 @@ async function requestPage(
   try {
     socket = await openConnection(address, usesTls, signal);
     const question = askQuestion(keys, { ...target, path, channel: channelOf(socket) });
-    const response = await sendRequest(socket, path, question.header, signal);
+    const headers = { [proofHeader]: question.header };
+    const response = await sendRequest(socket, { path, headers, signal });
     const body = await readBounded(response, limits.replicasBytesMax);
     if (response.statusCode !== 200 || body === undefined) return undefined;
     const proof = response.headers[proofHeader];
@@ -96,33 +97,4 @@ async function openConnection(
     plain.destroy();
     throw error;
   }
-}
-
-async function sendRequest(
-  socket: Socket,
-  path: string,
-  proof: string,
-  signal: AbortSignal,
-): Promise<IncomingMessage> {
-  const sent = request({
-    ...{ path, signal, headers: { [proofHeader]: proof, host: 'node', connection: 'close' } },
-    createConnection: () => socket,
-  }).end();
-  // After the status 101, Node.js closes the request without a response or an error, and ignores its signal.
-  const [response] = (await once(sent, 'response', { signal })) as [IncomingMessage];
-  return response;
-}
-
-async function readBounded(
-  response: IncomingMessage,
-  bytesMax: number,
-): Promise<Buffer | undefined> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Uint8Array>) {
-    bytes += chunk.byteLength;
-    if (bytes > bytesMax) return undefined;
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }

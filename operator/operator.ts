@@ -18,6 +18,7 @@ import { limits } from './limits.ts';
 import { fetchFigures, fetchReplicas } from './node-client.ts';
 import { ObjectTooLargeError } from './object-api.ts';
 import { createObjectApi } from './object-client.ts';
+import { ports } from './object-names.ts';
 import { ObservationHistory } from './observation-history.ts';
 import { type ClusterFigures, OperatorMetrics } from './operator-metrics.ts';
 import { apiGroup, asCluster } from './rdbcluster.ts';
@@ -263,7 +264,7 @@ export class Operator implements AsyncDisposable {
       listWarnings: (regarding) => listWarnings(this.#client, regarding),
       fetchFigures: (node) => figuresOf(node, limits.figuresTimeoutMs),
       fetchReplicas: (node) => fetchReplicasOf(node, limits.replicasTimeoutMs),
-      fetchImportProgress,
+      fetchImportProgress: (host) => fetchImportProgress({ host, port: ports.metrics }),
       location: { namespace, labels: podLabels },
       image,
       nowMs,
