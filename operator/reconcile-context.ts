@@ -13,6 +13,7 @@ import type { Observed } from './observe-cluster.ts';
 import type { CrowdedPod } from './plan/crowded-hosts.ts';
 import type { Acceptance } from './plan/data-loss-acceptance.ts';
 import type { AwaitedVolumes } from './plan/plan-recovery.ts';
+import type { Fork } from './plan/plan-recreated-lease.ts';
 import type { Replacement } from './plan/plan-replacement.ts';
 import type { NodeFault } from './plan/pod-health.ts';
 import type { StartProgress } from './plan/start-progress.ts';
@@ -190,8 +191,8 @@ export interface Findings {
   readonly livingShards: Set<number>;
   /** Ready nodes that have not answered the check of the Leases. */
   readonly silentNodes: Set<string>;
-  /** Shards without a Lease that have restarted empty, with the node that still leads their data. */
-  readonly forkedShards: Map<number, string>;
+  /** Shards without a Lease that have restarted, although a node still leads their data. */
+  readonly forkedShards: Map<number, Fork>;
   /** Shards whose Lease was deleted. */
   readonly shardsWithoutLease: Set<number>;
   /** Names of nodes that must answer before a missing Lease can be created again. */

@@ -154,7 +154,9 @@ describe('Leases that were set back to an older state', () => {
     world.answers.set('demo-0', restarted);
     await reconcileTwice();
     expect(world.find(Lease, 'demo-shard-0')).to.equal(undefined);
-    expect(world.condition('Degraded')?.message).to.contain('demo-2 still serves');
+    expect(world.condition('Degraded')?.message).to.match(
+      /restarted on demo-0, .* demo-2 still serves/,
+    );
     expect(world.condition('Progressing')?.message).to.equal('Restoring shards 0');
     world.kubernetes.restartContainer('demo-0');
     report(latest, true);

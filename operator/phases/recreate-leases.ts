@@ -15,7 +15,7 @@ import { type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
 import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
-  findForkedLeader,
+  findFork,
   type Holder,
   planRecreatedLease,
   type RecreatedLease,
@@ -130,10 +130,10 @@ async function recreateLease(
   // The next answers will show whether the split was committed.
   if (state === 'Splitting' || (state === 'Parent' && split?.parent === undefined)) return;
   const answers = replies.flatMap((reply) => (reply === undefined ? [] : holderOf(reply, shard)));
-  const forkedLeader = findForkedLeader(answers);
-  if (forkedLeader !== undefined && !acceptance.shards.has(shard)) {
+  const fork = findFork(answers);
+  if (fork !== undefined && !acceptance.shards.has(shard)) {
     findings.lostShards.add(shard);
-    findings.forkedShards.set(shard, forkedLeader);
+    findings.forkedShards.set(shard, fork);
     return;
   }
   const lastKnown = tools.history.lastKnownShard(cluster.metadata.uid, shard);

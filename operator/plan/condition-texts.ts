@@ -61,9 +61,12 @@ export function outdatedLeasesText({ findings, cluster }: Context): string {
 }
 
 export function forkedText({ findings: { forkedShards } }: Context): string {
+  const forks = [...forkedShards.values()];
+  const leaders = namesText([...new Set(forks.map(({ leader }) => leader))]);
+  const restarted = namesText([...new Set(forks.flatMap((fork) => fork.restarted))]);
   return (
-    `Shards ${rangesText([...forkedShards.keys()])} have restarted empty, but ${namesText([...new Set(forkedShards.values())])} still serves ` +
-    `their data. Keep that pod, and read "After a restore of etcd" in docs/runbook.md`
+    `Shards ${rangesText([...forkedShards.keys()])} have restarted on ${restarted}, empty or with an old copy, but ${leaders} still serves ` +
+    `their data. Keep ${leaders}, and read "After a restore of etcd" in docs/runbook.md`
   );
 }
 

@@ -87,16 +87,27 @@ export function planRecreatedLease({
   return { epoch, generation, leader: undefined, inSync: [], isLost: true };
 }
 
+/** The nodes that serve two histories of one shard. */
+export interface Fork {
+  /** This node leads the earlier generation, which has the writes from before the restore. */
+  readonly leader: string;
+  /** These nodes have the later generation. */
+  readonly restarted: readonly string[];
+}
+
 /**
- * Returns a node that leads an earlier generation, without an earlier epoch. That only happens if the shard has
- * restarted empty because of a restored Lease (rule: restored-lease-trusted). No Lease fits both histories.
+ * Finds a node that leads an earlier generation, without an earlier epoch. That only happens if the shard has
+ * restarted because of a restored Lease (rule: restored-lease-trusted). No Lease fits both histories.
  */
-export function findForkedLeader(answers: readonly Holder[]): string | undefined {
-  const isOvertaken = ({ generation, epoch }: ReplicaState): boolean =>
-    answers.some(({ replica }) => replica.generation > generation && replica.epoch <= epoch);
-  return answers.find(
-    ({ replica }) => replica.leading && replica.generation > 0 && isOvertaken(replica),
-  )?.member.node;
+export function findFork(answers: readonly Holder[]): Fork | undefined {
+  for (const { member, replica: led } of answers) {
+    if (!led.leading || led.generation === 0) continue;
+    const restarted = answers
+      .filter(({ replica }) => replica.generation > led.generation && replica.epoch <= led.epoch)
+      .map((answer) => answer.member.node);
+    if (restarted.length > 0) return { leader: member.node, restarted };
+  }
+  return undefined;
 }
 
 function leaderAndFollowers(
