@@ -8,6 +8,19 @@ import { elementsAtOnce, payloadBytesMax } from './limits.ts';
 import type { LoadedKey, LoadedShard } from './loaded-shard.ts';
 import { streamCommands } from './stream-commands.ts';
 
+interface TargetCluster {
+  /** Longer collections are written in parts. */
+  readonly wholeBytesMax: number;
+  /** The cluster can evict a key between two parts. */
+  readonly evicts: boolean;
+}
+
+const lengthCommands = { hash: 'HLEN', set: 'SCARD', zset: 'ZCARD', list: 'LLEN', stream: 'XLEN' };
+
+/** The parts after an eviction create the key again. Applications would take that rest for the whole collection. */
+const removeIfShorter =
+  "if redis.call(ARGV[1], KEYS[1]) < tonumber(ARGV[2]) then redis.call('UNLINK', KEYS[1]) end";
+
 /**
  * Yields the commands for a key. They can run twice: the first one replaces the key. A collection that is
  * too long for `DUMP`, or has more than `wholeBytesMax`, needs several commands.
@@ -15,7 +28,7 @@ import { streamCommands } from './stream-commands.ts';
 export function* commandsOf(
   shard: LoadedShard,
   entry: LoadedKey,
-  wholeBytesMax = payloadBytesMax,
+  { wholeBytesMax, evicts }: TargetCluster = { wholeBytesMax: payloadBytesMax, evicts: false },
 ): Generator<Words> {
   const { key, type, value, expireAtMs } = entry;
   if (type === 'string') {
@@ -31,18 +44,28 @@ export function* commandsOf(
   // All fields of this hash have expired.
   if (dumped === null) return;
   yield ['DEL', key];
-  yield* elementCommands(shard, entry);
+  let length = 0;
+  for (const words of elementCommands(shard, entry)) {
+    length += countElements(words);
+    yield words;
+  }
+  if (evicts) yield ['EVAL', removeIfShorter, 1, key, lengthCommands[type], length];
+  // An expiry can remove fields at once, so it must follow the check of the length.
+  if (type === 'hash') yield* fieldExpiries(shard, key);
   if (expireAtMs !== undefined) yield ['PEXPIREAT', key, expireAtMs];
+}
+
+/** Returns how many elements a command adds. `HLEN` of the backup would also count its expired fields. */
+function countElements([name, , ...words]: Words): number {
+  if (name === 'HSET' || name === 'ZADD') return words.length / 2;
+  if (name === 'SADD' || name === 'RPUSH') return words.length;
+  return name === 'XADD' ? 1 : 0;
 }
 
 function* elementCommands(shard: LoadedShard, { key, type }: LoadedKey): Generator<Words> {
   switch (type) {
     case 'hash':
-      for (const pairs of scanElements(shard, 'HSCAN', key)) {
-        yield ['HSET', key, ...pairs];
-        const fields = pairs.filter((_, index) => index % 2 === 0);
-        yield* fieldExpiries(shard, key, fields);
-      }
+      for (const pairs of scanElements(shard, 'HSCAN', key)) yield ['HSET', key, ...pairs];
       return;
     case 'set':
       for (const members of scanElements(shard, 'SSCAN', key)) yield ['SADD', key, ...members];
@@ -66,15 +89,14 @@ function* elementCommands(shard: LoadedShard, { key, type }: LoadedKey): Generat
   }
 }
 
-function* fieldExpiries(
-  shard: LoadedShard,
-  key: Uint8Array,
-  fields: readonly Buffer[],
-): Generator<Words> {
-  const times = askList(shard, ['HPEXPIRETIME', key, 'FIELDS', fields.length, ...fields]);
-  for (const [index, field] of fields.entries()) {
-    const timeMs = Number(times[index]);
-    if (timeMs > 0) yield ['HPEXPIREAT', key, timeMs, 'FIELDS', 1, field];
+function* fieldExpiries(shard: LoadedShard, key: Uint8Array): Generator<Words> {
+  for (const pairs of scanElements(shard, 'HSCAN', key)) {
+    const fields = pairs.filter((_, index) => index % 2 === 0);
+    const times = askList(shard, ['HPEXPIRETIME', key, 'FIELDS', fields.length, ...fields]);
+    for (const [index, field] of fields.entries()) {
+      const timeMs = Number(times[index]);
+      if (timeMs > 0) yield ['HPEXPIREAT', key, timeMs, 'FIELDS', 1, field];
+    }
   }
 }
 

@@ -170,14 +170,15 @@ async function writeKeys(
   writer: Writer,
   { report, signal, wholeBytesMax }: Attempt,
 ): Promise<void> {
+  const { evicts } = writer;
   for (const database of shard.databases) {
     for (const entry of shard.keys(database)) {
       signal.throwIfAborted();
       const key = Buffer.from(entry.key);
       report.keys++;
       // A cache would evict other keys instead of refusing `RESTORE`. Only streams lose details in parts.
-      const bytesMax = writer.evicts && entry.type !== 'stream' ? partBytes : wholeBytesMax;
-      for (const words of commandsOf(shard, entry, bytesMax)) {
+      const bytesMax = evicts && entry.type !== 'stream' ? partBytes : wholeBytesMax;
+      for (const words of commandsOf(shard, entry, { wholeBytesMax: bytesMax, evicts })) {
         await writer.write(database, key, [words]);
       }
     }
