@@ -11,7 +11,8 @@ const copy = (
 
 describe('the choice of a stored copy', () => {
   const inSync = [member('demo-0', 'a'), member('demo-1', 'b')];
-  const choose = (...names: StoredCopyName[]) => chooseCopy({ inSync, generation: 2 }, names);
+  const choose = (...names: StoredCopyName[]) =>
+    chooseCopy({ inSync, generation: 2, epoch: 7 }, names);
 
   it('prefers the highest epoch, then the highest sequence', () => {
     const older = copy('demo-0', 'a', [2, 6, 90]);
@@ -41,5 +42,13 @@ describe('the choice of a stored copy', () => {
     ] as const) {
       expect(choose(copy('demo-2', 'd', position), ofMember)).to.equal(ofMember);
     }
+  });
+
+  it('ignores the last entries of a deposed leader, because its successor can have served without them', () => {
+    // The disk of the successor has failed, so it lacks the empty entry of epoch 8.
+    const ofSuccessor = copy('demo-0', 'a', [2, 7, 12]);
+    const ofDeposed = copy('demo-2', 'd', [2, 7, 13]);
+    const lease = { inSync: [ofSuccessor.member], generation: 2, epoch: 8 };
+    expect(chooseCopy(lease, [ofDeposed, ofSuccessor])).to.equal(ofSuccessor);
   });
 });

@@ -21,7 +21,7 @@ export interface StoredCopyName {
   readonly sequence: number;
 }
 
-type LastSet = Pick<ShardLeaseContent, 'inSync' | 'generation'>;
+type LastSet = Pick<ShardLeaseContent, 'inSync' | 'generation' | 'epoch'>;
 
 /**
  * Returns the best of the candidates; undefined if no member has a copy. `names`: those of all nodes, for this
@@ -38,16 +38,17 @@ export const chooseCopy = (
  *
  * A copy outside of the set only counts if it has more entries of the same epoch than the best member. One leader has
  * written both logs, so it has all writes of that member. Its writer can have joined a later set that a restored
- * Lease doesn't show (rule: recover-by-old-lease).
+ * Lease doesn't show (rule: recover-by-old-lease). That epoch must be the one of the Lease. A later leader can have served
+ * without these entries, although its empty entry has reached no volume (rule: take-over-without-entry).
  */
 export function listCandidates(
-  { inSync, generation }: LastSet,
+  { inSync, generation, epoch: leaseEpoch }: LastSet,
   names: readonly StoredCopyName[],
 ): StoredCopyName[] {
   const sorted = names.filter((name) => name.generation === generation).sort(newestFirst);
   const ofMembers = sorted.filter(({ member }) => inSync.some((one) => sameMember(one, member)));
   const [best] = ofMembers;
-  if (best === undefined) return [];
+  if (best?.epoch !== leaseEpoch) return ofMembers;
   const longer = sorted.filter(
     ({ epoch, sequence }) => epoch === best.epoch && sequence > best.sequence,
   );

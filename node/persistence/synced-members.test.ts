@@ -15,6 +15,7 @@ import { FakeDisk } from './testing/fake-disk.ts';
 interface Named {
   readonly member: Member;
   readonly generation: number;
+  readonly epoch: number;
   /** What the member's disk would have if the power had failed at this moment. */
   readonly disk: FakeDisk;
 }
@@ -28,11 +29,11 @@ describe('the volume of a member', () => {
       beforeStore: (lease) => {
         const parsed = parseShardLease(lease);
         if (!parsed.ok) return;
-        const { inSync, generation } = parsed.content;
+        const { inSync, generation, epoch } = parsed.content;
         for (const member of inSync) {
           const disk = disks[Number(member.node.at(-1))]?.failPower(() => 0.9);
           const text = memberText(member);
-          if (disk && !named.has(text)) named.set(text, { member, generation, disk });
+          if (disk && !named.has(text)) named.set(text, { member, generation, epoch, disk });
         }
       },
     });
@@ -100,9 +101,9 @@ describe('the volume of a member', () => {
     await next.end();
 
     const lost: string[] = [];
-    for (const [text, { member, generation, disk }] of named) {
+    for (const [text, { member, generation, epoch, disk }] of named) {
       const names = (await readStoredCopies(disk, 'data')).get(0) ?? [];
-      if (chooseCopy({ inSync: [member], generation }, names) === undefined) lost.push(text);
+      if (chooseCopy({ inSync: [member], generation, epoch }, names) === undefined) lost.push(text);
     }
     expect(lost).to.deep.equal([]);
     expect(named.size).to.equal(4);

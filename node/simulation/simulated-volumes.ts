@@ -131,11 +131,11 @@ export class SimulatedVolumes {
   /** All members of the set have ended. Returns the one whose stored copy continues, if there is one. */
   async chooseMember(
     shard: number,
-    { inSync, generation }: ShardLease,
+    { inSync, generation, epoch }: ShardLease,
     nodes: readonly string[],
   ): Promise<Incarnation | undefined> {
     const names = await this.#namesOf(shard, nodes);
-    const best = chooseCopy({ inSync: inSync.map(memberOf), generation }, names);
+    const best = chooseCopy({ inSync: inSync.map(memberOf), generation, epoch }, names);
     return best && incarnationOf(best.member);
   }
 

@@ -32,9 +32,13 @@ describe('a recreated Lease of a shard on volumes', () => {
     });
   });
 
-  it('adds the writer of a copy with more entries of the same epoch', () => {
-    const lastKnown = { epoch: 9, generation: 2, revision: 5, inSync: [a] };
-    expect(planStoredLease({ answers, lastKnown }, recreated).inSync).to.deep.equal([a, b]);
+  it('adds the writer of a longer copy, unless the deleted Lease had a later epoch', () => {
+    const listAt = (epoch: number) => {
+      const lastKnown = { epoch, generation: 2, revision: 5, inSync: [a] };
+      return planStoredLease({ answers, lastKnown }, recreated).inSync;
+    };
+    expect(listAt(9)).to.deep.equal([a, b]);
+    expect(listAt(10)).to.deep.equal([a]);
   });
 
   for (const lastKnown of [undefined, { epoch: 5, generation: 1, revision: 5, inSync: [c] }]) {

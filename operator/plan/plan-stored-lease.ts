@@ -37,7 +37,7 @@ export function planStoredLease(
     const generations = ofMembers.map(({ generation }) => generation);
     const generation = Math.max(lastKnown?.generation ?? 1, ...generations);
     // The operator can have missed a later member. If only an earlier one were listed, its node would continue alone.
-    const best = chooseCopy({ inSync: members, generation }, copies)?.member;
+    const best = chooseCopy({ inSync: members, generation, epoch: knownEpoch }, copies)?.member;
     const inSync = best && !isRunning(best) ? removeDuplicates([...members, best]) : members;
     // The known set can come from a restored Lease. Without a copy of a member, any node can have the data.
     return { epoch, generation, inSync, isSetKnown: ofMembers.length > 0 };
