@@ -253,6 +253,8 @@ export class ConnectionOutput implements Recipient, Subscriber {
     this.#context.outbox.flushOne(this);
     this.#writeTail();
     this.#socket.end();
+    // The client can keep its side open for seconds, and must not count as a receiver meanwhile.
+    void this.#context.pubsub.removeClient(this);
   }
 
   #write(bytes: Uint8Array, memory: 'own' | 'arena' | 'shared'): boolean {

@@ -35,6 +35,14 @@ describe('publish/subscribe on one node', () => {
       ['GET a', '$-1\r\n'],
     ]));
 
+  it('ends the subscriptions of a client that has quit, but keeps its socket', () =>
+    withClient(async (client, { port }) => {
+      await using listener = await RawClient.connect(port);
+      await readReply(listener.command('SUBSCRIBE', 'news'));
+      await listener.expect(['QUIT'], '+OK\r\n');
+      await client.expect(['PUBLISH', 'news', 'text'], ':0\r\n');
+    }));
+
   it('serves others while it searches for channels with a slow pattern', () =>
     withClient(async (client, { port }) => {
       await using listener = await RawClient.connect(port);
