@@ -88,3 +88,20 @@ describe('the objects of many nodes and shards', () => {
     expect(reads.most).to.be.within(1, many / 2);
   });
 });
+
+describe('the rights of the nodes', () => {
+  for (const kind of ['ServiceAccount', 'Role'] as const) {
+    it(`are not bound if the ${kind} has another owner`, async () => {
+      await using world = await World.start();
+      const metadata = { name: 'demo-nodes' };
+      const foreign = world.api.objects.create(resourceTypes[kind], 'default', { metadata });
+      world.create();
+      await world.settle();
+      expect(world.reasonOf('Degraded')).to.equal('ForeignObject');
+      expect(world.list(resourceTypes.RoleBinding)).to.deep.equal([]);
+      world.api.objects.delete(resourceTypes[kind], foreign as never);
+      await world.passMinutes(1);
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+    });
+  }
+});

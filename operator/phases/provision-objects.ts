@@ -108,7 +108,10 @@ async function ensureOthers(context: Context, view: View): Promise<void> {
       buildClientService(cluster, { hasEarlierNodes: isSeedNeeded(observed), isClosed }),
     ],
   ];
+  const foreignBefore = findings.foreign.length;
   for (const [resource, object] of wanted) {
+    // The binding would give rights to the account of another owner, or those of its Role to the nodes.
+    if (resource === resourceTypes.RoleBinding && findings.foreign.length > foreignBefore) continue;
     await applyObject(context, resource, object, await view.get(resource, keyOf(object)));
   }
 }
