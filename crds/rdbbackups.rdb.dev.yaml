@@ -151,10 +151,10 @@ spec:
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
-                            - rule: self.matches('^https?://[^ ]+$')
+                            - rule: self.matches('^https?://[^ @]+$')
                               message: >-
                                 an endpoint is a URL such as https://minio.example:9000: it begins with https:// or
-                                http://, and has no blanks
+                                http://, and has no blanks and no login
                         region:
                           description: Region of the bucket. Without it, us-east-1.
                           type: string
