@@ -75,6 +75,12 @@ function openStore(store: string, environment: NodeJS.ProcessEnv): BackupStore {
   if (!accessKeyId || !secretAccessKey) {
     throw new BackupError('S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
   }
+  for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SESSION_TOKEN']) {
+    // These values become headers, and the error about an invalid header quotes it.
+    if (/[^ -~]/.test(readVariable(name) ?? '')) {
+      throw new BackupError(`${name} must be one line of printable ASCII characters`);
+    }
+  }
   const endpoint = readVariable('AWS_ENDPOINT_URL');
   // Otherwise the error of each request would quote the password.
   if (endpoint?.includes('@')) {

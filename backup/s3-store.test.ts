@@ -67,6 +67,17 @@ describe('the S3 store', function () {
     expect(error).to.contain('must not contain a login').and.not.contain('hidden');
   });
 
+  for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SESSION_TOKEN']) {
+    it(`refuses a line break inside ${name}, without quoting it`, async () => {
+      const error = await readArguments(['list', 's3://backups/empty'], {
+        AWS_ACCESS_KEY_ID: login.accessKeyId,
+        AWS_SECRET_ACCESS_KEY: login.secretAccessKey,
+        [name]: 'first\nhidden',
+      }).catch(String);
+      expect(error).to.contain(`${name} must be one line`).and.not.contain('hidden');
+    });
+  }
+
   async function* chunks(bytes: number): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < bytes; at += 1_000_000) {
       yield Buffer.alloc(Math.min(1_000_000, bytes - at), at / 1_000_000);
