@@ -5,7 +5,7 @@
  */
 import { memberOf } from '@r-db/proto/lease-fields.ts';
 import { memberText } from '@r-db/proto/leases.ts';
-import { annotationOf } from './kubernetes-objects.ts';
+import { annotationOf, type KubernetesObject } from './kubernetes-objects.ts';
 import { annotations } from './object-names.ts';
 import type { Context } from './reconcile-context.ts';
 
@@ -23,6 +23,14 @@ export function formatEndedPods({ observed, cluster, tools: { history } }: Conte
     return uid !== undefined && history.hasPodEnded(uid) ? `${memberText(member)}=${uid}` : [];
   });
   return [...new Set(entries)].sort().join();
+}
+
+/** Returns a new StatefulSet with the annotation. A cluster that wakes with other claims replaces the one that had it. */
+export function addEndedPods(context: Context, statefulSet: KubernetesObject): KubernetesObject {
+  const ended = formatEndedPods(context);
+  if (ended === '') return statefulSet;
+  const texts = { ...statefulSet.metadata.annotations, [annotations.endedPods]: ended };
+  return { ...statefulSet, metadata: { ...statefulSet.metadata, annotations: texts } };
 }
 
 /** Adds the entries of the annotation to the history. */

@@ -4,6 +4,7 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { applyObject, deleteOwnObject, recordRefusal, tryWrite } from '../apply-object.ts';
+import { addEndedPods } from '../ended-pods.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
@@ -50,10 +51,11 @@ export async function applyStatefulSet(
   const { observed, tools, cluster, findings } = context;
   const known = observed.statefulSet ?? (await getUncachedSet(context, built));
   const wanted = keepAdmittedClaims({ actual: known, wanted: built });
+  if (known === undefined) {
+    return applyObject(context, resourceTypes.StatefulSet, addEndedPods(context, wanted), known);
+  }
   const isReplaced =
-    known !== undefined &&
-    known.metadata.deletionTimestamp === undefined &&
-    !hasSameClaims(known, wanted);
+    known.metadata.deletionTimestamp === undefined && !hasSameClaims(known, wanted);
   if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
   if (!makesClaims(wanted) && areVolumesNeeded(context)) return startPods(context, known, wanted);
   // A blocked reconcile creates no StatefulSet, so the old one must stay.

@@ -120,6 +120,24 @@ describe('hibernation', () => {
     });
   }
 
+  it('needs no person if the operator restarts after it has replaced the StatefulSet', async () => {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    world.editSpec({ hibernate: true });
+    for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
+    await world.settle();
+    world.silent = true;
+    const larger = { ...persistence, volumeClaim: { size: '50Gi' } };
+    world.editSpec({ hibernate: false, persistence: larger });
+    await world.settle();
+    expect(world.eventReasons()).to.include('VolumesChanging');
+    world.restartOperator();
+    world.silent = false;
+    await world.passMinutes(2);
+    expect(world.reasonOf('Ready'), world.condition('Degraded')?.message).to.equal('Ready');
+    expect(world.kubernetes.copies.losses).to.deep.equal([]);
+  });
+
   it('ends with all data if it was interrupted before the pods could start', async () => {
     const failover = { ...defaultSpec.failover, totalLoss: 'Reset' } as const;
     world.create({ replicationFactor: 3, persistence, failover });
