@@ -69,4 +69,31 @@ describe('a restore into a cache', () => {
     const lengths = [elements, elements - 2, elements, elements];
     expect(await readLengths(redis), 'after the expiry of fields').to.deep.equal(lengths);
   });
+
+  it('keeps a queue that a client has shortened, if only keys with an expiry are evicted', async () => {
+    const settings = { RDB_WHEN_FULL: 'EvictTTL' };
+    await using cluster = await startLocalCluster({ ports: await freePorts(1), settings });
+    await using client = await connect({ addresses: [`127.0.0.1:${cluster.ports[0]?.grpc}`] });
+    const redis = new Redis(cluster.ports[0]?.any ?? 0);
+    using _ = { [Symbol.dispose]: () => redis.disconnect() };
+    await fillCollections(redis);
+    const store = new MemoryStore();
+    const { name: backup } = await createBackup({ client, store, signal });
+
+    const unread = new Set(['list']);
+    const openWriter: RestoreOptions['openWriter'] = async (onRefusal) => {
+      const options = { access: {}, timeoutMs: 10_000, signal, onRefusal };
+      const writer = await ClusterWriter.open(client, options);
+      const write = writer.write.bind(writer);
+      writer.write = async (database, key, commands) => {
+        await write(database, key, commands);
+        if (commands[0]?.[0] === 'RPUSH' && unread.delete(String(key))) {
+          await write(database, key, [['LPOP', key]]);
+        }
+      };
+      return writer;
+    };
+    await restoreBackup({ store, backup, openWriter, signal });
+    expect(await readLengths(redis)).to.deep.equal([elements - 1, elements, elements, elements]);
+  });
 });

@@ -11,8 +11,8 @@ import { streamCommands } from './stream-commands.ts';
 interface TargetCluster {
   /** Longer collections are written in parts. */
   readonly wholeBytesMax: number;
-  /** The cluster can evict a key between two parts. */
-  readonly evicts: boolean;
+  /** Only such a cluster can evict a key between two parts, because the expiry follows the last one. */
+  readonly evictsAllKeys: boolean;
 }
 
 const lengthCommands = { hash: 'HLEN', set: 'SCARD', zset: 'ZCARD', list: 'LLEN', stream: 'XLEN' };
@@ -28,7 +28,10 @@ const removeIfShorter =
 export function* commandsOf(
   shard: LoadedShard,
   entry: LoadedKey,
-  { wholeBytesMax, evicts }: TargetCluster = { wholeBytesMax: payloadBytesMax, evicts: false },
+  { wholeBytesMax, evictsAllKeys }: TargetCluster = {
+    wholeBytesMax: payloadBytesMax,
+    evictsAllKeys: false,
+  },
 ): Generator<Words> {
   const { key, type, value, expireAtMs } = entry;
   if (type === 'string') {
@@ -49,7 +52,7 @@ export function* commandsOf(
     length += countElements(words);
     yield words;
   }
-  if (evicts) yield ['EVAL', removeIfShorter, 1, key, lengthCommands[type], length];
+  if (evictsAllKeys) yield ['EVAL', removeIfShorter, 1, key, lengthCommands[type], length];
   // An expiry can remove fields at once, so it must follow the check of the length.
   if (type === 'hash') yield* fieldExpiries(shard, key);
   if (expireAtMs !== undefined) yield ['PEXPIREAT', key, expireAtMs];

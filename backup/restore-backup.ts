@@ -17,7 +17,9 @@ import { LoadedShard } from './loaded-shard.ts';
 import { type Manifest, readManifest, type ShardObject } from './manifest.ts';
 import { decodeShard } from './shard-file.ts';
 
-type Writer = Pick<ClusterWriter, 'write' | 'settle' | 'evicts'> & AsyncDisposable;
+type Writer = Pick<ClusterWriter, 'write' | 'settle' | 'evicts'> &
+  Partial<Pick<ClusterWriter, 'evictsAllKeys'>> &
+  AsyncDisposable;
 
 export interface RestoreOptions {
   readonly store: BackupStore;
@@ -170,7 +172,7 @@ async function writeKeys(
   writer: Writer,
   { report, signal, wholeBytesMax }: Attempt,
 ): Promise<void> {
-  const { evicts } = writer;
+  const { evicts, evictsAllKeys = false } = writer;
   for (const database of shard.databases) {
     for (const entry of shard.keys(database)) {
       signal.throwIfAborted();
@@ -178,7 +180,7 @@ async function writeKeys(
       report.keys++;
       // A cache would evict other keys instead of refusing `RESTORE`. Only streams lose details in parts.
       const bytesMax = evicts && entry.type !== 'stream' ? partBytes : wholeBytesMax;
-      for (const words of commandsOf(shard, entry, { wholeBytesMax: bytesMax, evicts })) {
+      for (const words of commandsOf(shard, entry, { wholeBytesMax: bytesMax, evictsAllKeys })) {
         await writer.write(database, key, [words]);
       }
     }

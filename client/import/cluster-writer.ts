@@ -49,6 +49,8 @@ export class ClusterWriter implements AsyncDisposable {
   valueBytesMax = defaultValueBytesMax;
   /** Whether the cluster evicts keys for lack of memory. False if the user can't read its settings. */
   evicts = false;
+  /** Whether it also evicts keys without an expiry. */
+  evictsAllKeys = false;
 
   private constructor(
     nodes: ReadonlyMap<string, readonly WriterConnection[]>,
@@ -102,6 +104,7 @@ export class ClusterWriter implements AsyncDisposable {
       writer.valueBytesMax = Number(bytesMax ?? defaultValueBytesMax);
       const policy = await writer.#readSetting('maxmemory-policy');
       writer.evicts = policy !== undefined && policy !== 'noeviction';
+      writer.evictsAllKeys = policy?.startsWith('allkeys') === true;
       return writer;
     }
     throw new RdbError('UNAVAILABLE', `no node accepts Redis clients (${failures.join('; ')})`);
