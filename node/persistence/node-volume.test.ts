@@ -255,12 +255,14 @@ describe('NodeVolume', () => {
     expect(volume.isFullFor('leader')).to.equal(true);
   });
 
-  for (const hanging of ['open', 'read', 'sync', 'syncFolder']) {
+  for (const hanging of ['list', 'open', 'read', 'sync', 'syncFolder']) {
     it(`reports a disk whose ${hanging} hangs at the start`, async () => {
       const disk = new FakeDisk();
       await writeEntries(disk, 1);
       const { promise: hangs, resolve: repair } = Promise.withResolvers<void>();
       disk.fault = (call) => (call === hanging ? hangs : undefined);
+      const list = disk.list.bind(disk);
+      if (hanging === 'list') disk.list = (folder) => hangs.then(() => list(folder));
       const scheduler = new ManualScheduler();
       const opening = openVolume(disk, { scheduler });
       await scheduler.advance(limits.checkMs * (limits.lateChecksMax + 1));

@@ -94,9 +94,10 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const { folder, owner, disk, lock, scheduler, onWarning, onFailure } = this.#options;
     const { fileBytes, compactBytesMin } = this.#options.sizes ?? limits;
     this.#source = source;
-    await refuseForeignFiles(disk, folder);
-    this.#lock = await lock(folder);
     const watch = { scheduler, onChange: this.#handleDiskChange.bind(this) };
+    await watchProgress(watch, () => refuseForeignFiles(disk, folder));
+    // The wait for an earlier process is no fault of the disk.
+    this.#lock = await lock(folder);
     const { position, files, writeError } = await watchProgress(watch, async (onProgress) => {
       await disk.makeFolder(this.#folder);
       await checkOwner(disk, folder, owner);
