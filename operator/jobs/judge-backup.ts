@@ -42,9 +42,14 @@ function successOf({ beganMs, endedMs, output }: JobState): BackupSuccess {
   };
 }
 
+/** The Job can run any image, so this trusts no type. */
 function parseResult(output = ''): { readonly backup?: string; readonly bytes?: number } {
   try {
-    return JSON.parse(output) as ReturnType<typeof parseResult>;
+    const { backup, bytes } = JSON.parse(output) as Readonly<Record<string, unknown>>;
+    return {
+      ...(typeof backup === 'string' && { backup }),
+      ...(typeof bytes === 'number' && Number.isSafeInteger(bytes) && { bytes }),
+    };
   } catch {
     // An older program writes no result.
     return {};

@@ -61,6 +61,16 @@ describe('backups', () => {
     ]);
   });
 
+  for (const output of ['null', '{"backup":{},"bytes":"many"}']) {
+    it(`ignore the result ${output} of another image`, async () => {
+      world.kubernetes.jobs.endOf = () => ({ succeeds: true, output });
+      world.create();
+      world.createBackup({ to: { s3 } });
+      await world.settle();
+      expect(statusOf().lastSuccess).to.have.keys('time', 'seconds');
+    });
+  }
+
   const passwordSecret = { name: 'demo-auth', key: 'password' };
   const admin = { name: 'ops', access: 'Admin', keys: ['*'], passwordSecret } as const;
   for (const change of [
