@@ -34,6 +34,7 @@ describe('messages for a client that reads nothing', () => {
       unsent: new UnsentReplies({ bytesMax: 2 ** 30 } as never),
       clock: { monotonicMs: () => 1 },
       statistics: { addOutputBytes: () => {} },
+      pubsub: { removeClient: async () => {} },
     };
     const output = new ConnectionOutput(context as never, socket as never, {} as never);
     output.write(Buffer.from('reply'));
