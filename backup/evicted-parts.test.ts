@@ -30,16 +30,23 @@ async function fillCollections(redis: Redis): Promise<void> {
 const readLengths = (redis: Redis): Promise<number[]> =>
   Promise.all([redis.llen('list'), redis.hlen('hash'), redis.scard('set'), redis.zcard('zset')]);
 
+/** Starts a cache with long collections, and makes its backup. */
+async function backUpCache(whenFull: string) {
+  await using stack = new AsyncDisposableStack();
+  const settings = { RDB_WHEN_FULL: whenFull };
+  const cluster = stack.use(await startLocalCluster({ ports: await freePorts(1), settings }));
+  const client = stack.use(await connect({ addresses: [`127.0.0.1:${cluster.ports[0]?.grpc}`] }));
+  const redis = stack.adopt(new Redis(cluster.ports[0]?.any ?? 0), (one) => one.disconnect());
+  await fillCollections(redis);
+  const store = new MemoryStore();
+  const { name: backup } = await createBackup({ client, store, signal });
+  return Object.assign(stack.move(), { client, redis, store, backup });
+}
+
 describe('a restore into a cache', () => {
   it('leaves no incomplete collection, and removes no complete one', async () => {
-    const settings = { RDB_WHEN_FULL: 'EvictLFU' };
-    await using cluster = await startLocalCluster({ ports: await freePorts(1), settings });
-    await using client = await connect({ addresses: [`127.0.0.1:${cluster.ports[0]?.grpc}`] });
-    const redis = new Redis(cluster.ports[0]?.any ?? 0);
-    using _ = { [Symbol.dispose]: () => redis.disconnect() };
-    await fillCollections(redis);
-    const store = new MemoryStore();
-    const { name: backup } = await createBackup({ client, store, signal });
+    await using cache = await backUpCache('EvictLFU');
+    const { client, redis, store, backup } = cache;
 
     const doomed = new Set(keys);
     const expiredField = ['HPEXPIREAT', 'hash', 1, 'FIELDS', 1, 0];
@@ -71,14 +78,8 @@ describe('a restore into a cache', () => {
   });
 
   it('keeps a queue that a client has shortened, if only keys with an expiry are evicted', async () => {
-    const settings = { RDB_WHEN_FULL: 'EvictTTL' };
-    await using cluster = await startLocalCluster({ ports: await freePorts(1), settings });
-    await using client = await connect({ addresses: [`127.0.0.1:${cluster.ports[0]?.grpc}`] });
-    const redis = new Redis(cluster.ports[0]?.any ?? 0);
-    using _ = { [Symbol.dispose]: () => redis.disconnect() };
-    await fillCollections(redis);
-    const store = new MemoryStore();
-    const { name: backup } = await createBackup({ client, store, signal });
+    await using cache = await backUpCache('EvictTTL');
+    const { client, redis, store, backup } = cache;
 
     const unread = new Set(['list']);
     const openWriter: RestoreOptions['openWriter'] = async (onRefusal) => {
