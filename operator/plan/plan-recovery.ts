@@ -122,10 +122,10 @@ function planBestCopy(input: RecoveryInput): Recovery {
     const volumes = { nodes: missing, hasCopy: copy !== undefined, waitMs, afterwards };
     return { kind: 'wait', forMs: waitMs - waitedMs, volumes };
   }
-  // A node can read its volume for any time, so a mere doubt must not outlast the acceptance of a person.
-  const isDoubted = !input.isLeaseCurrent && !isAccepted;
+  // A node can read its volume for any time, so a person must be able to end this wait.
+  const needsConfirmation = !input.isLeaseCurrent && !isAccepted;
   // The Lease can be a restored one, and the shard can have moved since. Only the volume of its new node shows that.
-  const canBeRestored = best === undefined || hasMemberWithoutCopy(input) || isDoubted;
+  const canBeRestored = best === undefined || hasMemberWithoutCopy(input) || needsConfirmation;
   if (canBeRestored && chosen === undefined) {
     const wait = awaitSilentNodes(input, waitMs);
     if (wait !== undefined) return wait;
