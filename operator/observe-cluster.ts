@@ -148,6 +148,10 @@ export function wantedLastSlots({ cluster, splits, shardCount }: Observed): (num
   return findLastSlots(shards, splits.slice(0, shardCount - shards));
 }
 
+/** The lowest number that no known shard has, not even the planned one. */
+export const firstUnusedShard = ({ cluster, splits }: Observed): number =>
+  cluster.spec.shards + splits.length;
+
 /** The nodes that the cluster should keep. */
 export function stayingNodes({ nodes }: Observed): ObservedNode[] {
   return nodes.filter(({ isLeaving }) => !isLeaving);

@@ -24,7 +24,7 @@ import { observeCluster } from './observe-cluster.ts';
 import { autoscale } from './phases/autoscale.ts';
 import { carryOutRequests } from './phases/carry-out-requests.ts';
 import { checkCertificates } from './phases/check-certificates.ts';
-import { checkLeases } from './phases/check-leases.ts';
+import { areLeasesBehind, checkLeases } from './phases/check-leases.ts';
 import { templateOf } from './phases/choose-pod-template.ts';
 import { ensurePeerSecret } from './phases/ensure-peer-secret.ts';
 import { hibernate } from './phases/hibernate.ts';
@@ -183,7 +183,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     await provisionObjects(context, view);
     await checkLeases(context);
     // All other phases would decide by in-sync sets that prove nothing.
-    if (findings.outdatedShards.size > 0) return await recreateLeases(context);
+    if (areLeasesBehind(context)) return await recreateLeases(context);
     await updateRunningNodes(context);
     await carryOutRequests(context);
     await updateAssignments(context);
@@ -221,13 +221,13 @@ function ignoreApiError(error: unknown): void {
 
 /** A mistake in the spec, or an object that can't be written, must not turn a restart of all pods into an outage. */
 async function recoverDespiteFault(context: Context): Promise<void> {
-  const { cluster, observed, findings } = context;
+  const { cluster, observed } = context;
   if (cluster.spec.paused || observed.statefulSet === undefined) return;
   // Nodes only answer an operator that has their key. Their figures can also make the spec valid.
   if ((await ensurePeerSecret(context)) === undefined) return;
   if (cluster.spec.hibernate) return;
   await checkLeases(context);
-  if (findings.outdatedShards.size > 0) return;
+  if (areLeasesBehind(context)) return;
   // The fault must not give up the writes of a missing volume.
   const holding: Context = { ...context, resolved: { ...context.resolved, totalLoss: 'Hold' } };
   if (observed.nodes.some(({ pod }) => usesVolume(pod?.spec))) await recoverShards(holding);

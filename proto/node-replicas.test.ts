@@ -35,6 +35,8 @@ const answer: NodeReplicas = {
       revision: 0,
       inSync: [],
       slots: 'Parent',
+      firstSlot: 4096,
+      parent: 0,
     },
   ],
 };
@@ -54,6 +56,8 @@ describe('the answer to GET /replicas', () => {
       ['"splitEpoch":4', '"splitEpoch":-4'],
       ['"sequence":9', '"sequence":"9"'],
       [`"member":"demo-0/${incarnation}"`, '"member":"demo-0"'],
+      ['"firstSlot":4096', '"firstSlot":16384'],
+      ['"parent":0', '"parent":99'],
       ['"slots":"Parent"', '"slots":"None"'],
       [`demo-0/${incarnation}`, 'demo-0'],
       ['"node":"demo-0"', '"node":"Demo"'],

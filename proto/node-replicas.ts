@@ -6,7 +6,7 @@
 import type { StoredCopyName } from './choose-copy.ts';
 import { memberText } from './lease-content.ts';
 import { isRecord, type Member, memberOf } from './lease-fields.ts';
-import { shardsMax, storedNamesMax } from './limits.ts';
+import { shardsMax, slotCount, storedNamesMax } from './limits.ts';
 
 export interface ReplicaState {
   readonly shard: number;
@@ -29,6 +29,10 @@ export interface ReplicaState {
   readonly inSync: readonly Member[];
   /** The epoch of the log entry that split this shard off, if that Lease names it. */
   readonly splitEpoch?: number;
+  /** The first slot of a shard that was split off or is planned, from that Lease. */
+  readonly firstSlot?: number;
+  /** The parent of a planned shard, from that Lease. */
+  readonly parent?: number;
   /**
    * Only for a new shard that has no slots on this node yet. `Parent`: they belong to the shard from
    * which it will be split off. `Splitting`: the log of that shard contains the split.
@@ -85,7 +89,7 @@ function replicaOf(json: unknown): ReplicaState | undefined {
   if (!isRecord(json)) return undefined;
   const { shard, leading, epoch, generation, lastEpoch, lastSequence, leaseLost, revision, slots } =
     json;
-  const { splitEpoch } = json;
+  const { splitEpoch, firstSlot, parent } = json;
   const inSync = listOf(json['inSync'], shardsMax, (text) =>
     typeof text === 'string' ? memberOf(text) : undefined,
   );
@@ -103,6 +107,8 @@ function replicaOf(json: unknown): ReplicaState | undefined {
     typeof leaseLost === 'boolean' &&
     isCount(revision) &&
     (splitEpoch === undefined || isCount(splitEpoch)) &&
+    (firstSlot === undefined || (isCount(firstSlot) && firstSlot < slotCount)) &&
+    (parent === undefined || (isCount(parent) && parent < shard)) &&
     (slots === undefined || slots === 'Parent' || slots === 'Splitting');
   if (!known || inSync === undefined || (isStored && storedCopy === undefined)) return undefined;
   return {
@@ -116,6 +122,8 @@ function replicaOf(json: unknown): ReplicaState | undefined {
     revision,
     inSync,
     ...(splitEpoch === undefined ? {} : { splitEpoch }),
+    ...(firstSlot === undefined ? {} : { firstSlot }),
+    ...(parent === undefined ? {} : { parent }),
     ...(slots === undefined ? {} : { slots }),
     ...(storedCopy === undefined ? {} : { storedCopy }),
   };

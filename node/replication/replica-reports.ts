@@ -13,7 +13,7 @@ export function reportReplicas(
 ): ReplicaState[] {
   return runners.map(({ shard, core }) => {
     const { leading, holding, positions, known, hasSlots } = core;
-    const { revision = 0, inSync = [], splitEpoch } = known.lastKnown ?? {};
+    const { revision = 0, inSync = [], splitEpoch, firstSlot, parent } = known.lastKnown ?? {};
     const storedCopy = volume?.storedNames(shard)?.slice(-storedNamesMax);
     return {
       shard,
@@ -26,6 +26,8 @@ export function reportReplicas(
       revision,
       inSync: inSync.map(memberOf),
       ...(splitEpoch === undefined ? {} : { splitEpoch }),
+      ...(firstSlot === undefined ? {} : { firstSlot }),
+      ...(parent === undefined ? {} : { parent }),
       ...(hasSlots ? {} : { slots: isSplittingOff(runners, shard) ? 'Splitting' : 'Parent' }),
       ...(storedCopy === undefined ? {} : { storedCopy }),
     };

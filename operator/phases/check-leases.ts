@@ -3,11 +3,19 @@
  * the API server (rule: restored-lease-trusted). This phase writes nothing.
  */
 import { isLaterLease } from '@r-db/proto/lease-order.ts';
-import { type Member, parseShardLease, sameMember, shardOfLeaseName } from '@r-db/proto/leases.ts';
+import {
+  type Member,
+  parseShardLease,
+  sameMember,
+  shardLeaseName,
+  shardOfLeaseName,
+} from '@r-db/proto/leases.ts';
 import type { NodeReplicas } from '@r-db/proto/node-replicas.ts';
 import { limits } from '../limits.ts';
 import { eachBounded } from '../object-api.ts';
 import type { KnownShard } from '../observation-history.ts';
+import { firstUnusedShard } from '../observe-cluster.ts';
+import { findReportedSplits } from '../plan/known-splits.ts';
 import { findLosses } from '../plan/lost-shards.ts';
 import { isReady, mayRun } from '../plan/pod-health.ts';
 import { fetchReplicasOf } from '../query-node.ts';
@@ -15,7 +23,10 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { listLeases } from './confirm-survival.ts';
 import { lossFact } from './restart-lost-shards.ts';
 
-/** Fills `outdatedShards`, `livingShards`, `silentNodes` and `answeringEligible` of the findings. */
+/**
+ * Fills `outdatedShards`, `livingShards`, `silentNodes` and `answeringEligible` of the findings. A shard that only
+ * nodes know is added to `shardsWithoutLease`.
+ */
 export async function checkLeases(context: Context): Promise<void> {
   const { observed, findings, cluster, tools, nowMs } = context;
   const { history } = tools;
@@ -40,9 +51,30 @@ export async function checkLeases(context: Context): Promise<void> {
     }
   }
   await findOutdatedShards(context, answers);
+  await findUnknownShard(context, answers);
   confirmLeases(context, answers);
-  const isOutdated = findings.outdatedShards.size > 0;
-  history.planLeaseCheck(uid, isOutdated ? 0 : nowMs + limits.leaseCheckMs);
+  history.planLeaseCheck(uid, areLeasesBehind(context) ? 0 : nowMs + limits.leaseCheckMs);
+}
+
+/** True if the check has found that nodes know a later state than the API server. */
+export const areLeasesBehind = ({ observed, findings }: Context): boolean =>
+  findings.outdatedShards.size > 0 || findings.shardsWithoutLease.has(firstUnusedShard(observed));
+
+/** Asks the nodes even if the last check was only a moment ago. */
+export async function checkLeasesNow(context: Context): Promise<void> {
+  context.tools.history.planLeaseCheck(context.cluster.metadata.uid, 0);
+  await checkLeases(context);
+}
+
+/** Nodes can know a split that the API server doesn't have any more. */
+async function findUnknownShard(context: Context, answers: readonly NodeReplicas[]): Promise<void> {
+  const { observed, findings, cluster } = context;
+  const shard = firstUnusedShard(observed);
+  if (findReportedSplits(answers, shard).length === 0) return;
+  // The cache can lack the Lease of the last split.
+  const name = shardLeaseName(cluster.metadata.name, shard);
+  const leases = await listLeases(context, 'Shard');
+  if (!leases.some((lease) => lease.name === name)) findings.shardsWithoutLease.add(shard);
 }
 
 /** The pods and node Leases can be restored ones, too. So only the answer of a leader proves that its Lease is current. */
@@ -62,18 +94,24 @@ async function findOutdatedShards(
   answers: readonly NodeReplicas[],
 ): Promise<void> {
   const { observed, findings, cluster } = context;
+  const { planned } = observed;
+  const known = new Map([...observed.shards].map(([shard, { content }]) => [shard, content]));
+  if (planned !== undefined) known.set(planned.shard, planned.content);
+  // During a split, a replica can be ahead of the planned Lease. So only a node that refuses this Lease counts.
   const replicas = Map.groupBy(
-    answers.flatMap((answer) => answer.replicas),
+    answers
+      .flatMap((answer) => answer.replicas)
+      .filter(({ shard, leaseLost }) => shard !== planned?.shard || leaseLost),
     ({ shard }) => shard,
   );
   const isBehind = (shard: number, content: KnownShard | undefined) =>
     content !== undefined && replicas.get(shard)?.some((one) => isLaterLease(one, content));
-  if (![...observed.shards].some(([shard, { content }]) => isBehind(shard, content))) return;
+  if (![...known].some(([shard, content]) => isBehind(shard, content))) return;
   // The cache can lag behind the nodes. A quorum read after their answers can't.
   for (const lease of await listLeases(context, 'Shard')) {
     const shard = shardOfLeaseName(cluster.metadata.name, lease.name);
     const parsed = parseShardLease(lease);
-    if (shard === undefined || !observed.shards.has(shard) || !parsed.ok) continue;
+    if (shard === undefined || !known.has(shard) || !parsed.ok) continue;
     if (!isBehind(shard, parsed.content)) continue;
     findings.outdatedShards.add(shard);
     // Otherwise one missing answer could later restart the shard.

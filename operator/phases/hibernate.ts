@@ -19,7 +19,7 @@ import { isReady, mayRun } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
 import { adoptVolumes } from './adopt-volumes.ts';
-import { checkLeases } from './check-leases.ts';
+import { checkLeasesNow } from './check-leases.ts';
 import { describeVolumes } from './describe-volumes.ts';
 import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { updateStoppedVolumes } from './manage-volumes.ts';
@@ -67,14 +67,13 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
  * old copies (rule: restored-lease-trusted).
  */
 async function needLeasesRepair(context: Context): Promise<boolean> {
-  const { cluster, observed, findings, tools } = context;
+  const { observed, findings } = context;
   if (observed.statefulSet?.spec?.['replicas'] === 0) return false;
   if (observed.shards.size < observed.shardCount) {
     // Nodes that are cut off never report the loss, and a hibernation is their repair.
     return observed.nodes.some(({ pod }) => isReady(pod)) && findCutOffNodes(context).length === 0;
   }
-  tools.history.planLeaseCheck(cluster.metadata.uid, 0);
-  await checkLeases(context);
+  await checkLeasesNow(context);
   return awaitsSilentNodes(context) || findings.outdatedShards.size > 0;
 }
 

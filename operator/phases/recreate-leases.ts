@@ -11,7 +11,8 @@ import type { NodeReplicas, ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { limitRefusals, recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
-import { type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
+import { firstUnusedShard, type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
+import { findReportedSplits } from '../plan/known-splits.ts';
 import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { memberState } from '../plan/lost-shards.ts';
 import {
@@ -30,6 +31,7 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { restartVolumeWaits } from './recover-shards.ts';
+import { saveKnownSplits } from './split-shards.ts';
 
 export async function recreateLeases(context: Context): Promise<void> {
   const { findings, observed } = context;
@@ -43,6 +45,7 @@ export async function recreateLeases(context: Context): Promise<void> {
     if (!asked.has(node.name) && !mayKnow) return;
     answers.set(node.name, await fetchReplicasOf(context, node));
   });
+  if (await learnSplits(context, [...answers.values()])) return;
   if (isStored && answers.values().every((one) => one === undefined)) restartVolumeWaits(context);
   const plan = wantedPlacement(context).assignments;
   // A new node must know all later shards before it creates a copy (rule: range-from-old-leases).
@@ -62,6 +65,29 @@ export async function recreateLeases(context: Context): Promise<void> {
     await recreateLease(context, shard, plan[shard] ?? [], [...answers.values()], mayCreate);
   });
   if (findings.shardsWithoutLease.size > 0) requestRecheck(findings, limits.failoverSettledMs);
+}
+
+/**
+ * Stores the splits that only nodes know. Returns true if there are such splits. Then no Lease may be created in this
+ * reconcile, because it would get the slots of another shard (rule: range-from-old-leases).
+ */
+async function learnSplits(
+  context: Context,
+  replies: readonly (NodeReplicas | undefined)[],
+): Promise<boolean> {
+  const { observed, findings } = context;
+  const next = firstUnusedShard(observed);
+  const reported = findReportedSplits(
+    replies.filter((reply) => reply !== undefined),
+    next,
+  );
+  if (reported.length === 0 && !findings.shardsWithoutLease.has(next)) return false;
+  // Only the last shard can be planned. So that Lease is a restored one, and a person must delete it first.
+  if (observed.planned === undefined) {
+    await saveKnownSplits(context, [...observed.splits, ...reported]);
+  }
+  requestRecheck(findings, limits.failoverSettledMs);
+  return true;
 }
 
 /**

@@ -18,7 +18,7 @@ import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { claimOfNode } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
-import { checkLeases } from './check-leases.ts';
+import { checkLeasesNow } from './check-leases.ts';
 import { listLeases } from './confirm-survival.ts';
 
 /**
@@ -101,9 +101,8 @@ function keepsClaim({ observed }: Context, { name, ordinal }: ObservedNode): boo
  * A running leader notices such a Lease, but only its answer shows that. Otherwise the shard has no leader.
  */
 async function listDoubtfulShards(context: Context): Promise<number[]> {
-  const { observed, findings, cluster, tools } = context;
-  tools.history.planLeaseCheck(cluster.metadata.uid, 0);
-  await checkLeases(context);
+  const { observed, findings } = context;
+  await checkLeasesNow(context);
   const { silentNodes, outdatedShards } = findings;
   return [...observed.shards.keys()].filter((shard) => {
     const { leader } = copiesOf(observed)(shard);

@@ -1,9 +1,15 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { leaseOf } from '@r-db/leases/raw-lease.ts';
-import { formatShardLease, parseShardLease, type ShardLeaseContent } from '@r-db/proto/leases.ts';
+import {
+  formatShardLease,
+  memberText,
+  parseShardLease,
+  type ShardLeaseContent,
+} from '@r-db/proto/leases.ts';
 import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { World } from '../testing/world.ts';
 
 const twoShards = { shards: 2, replicationFactor: 2 } as const;
@@ -152,6 +158,107 @@ describe('splits of shards', () => {
       .toSorted((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
     const created = JSON.stringify(events).match(/demo-shard-\d(?= was deleted)/g);
     expect(created).to.deep.equal([newLease, 'demo-shard-0']);
+  });
+
+  describe('that a restore of etcd has removed', () => {
+    const { ConfigMap, Lease } = resourceTypes;
+    const contentOf = (name: string): ShardLeaseContent => {
+      const parsed = parseShardLease(leaseOf(world.get(Lease, name)));
+      if (!parsed.ok) throw parsed.error;
+      return parsed.content;
+    };
+    const describeShards = () =>
+      shardLeases()
+        .sort()
+        .map(contentOf)
+        .map(({ firstSlot, lastSlot, inSync, generation }) => ({
+          ...{ firstSlot, lastSlot, generation },
+          inSync: inSync.map(memberText).sort(),
+        }));
+
+    /** The nodes report the current Leases from now on, and refuse those of the snapshot. */
+    function restore(snapshot: readonly KubernetesObject[]): void {
+      const contents = shardLeases().sort().map(contentOf);
+      for (const node of ['demo-0', 'demo-1', 'demo-2']) {
+        const replicas = contents.map(({ leader, inSync, epoch, revision, firstSlot }, shard) => ({
+          ...{ ...unknown, shard, inSync, epoch, revision, leading: leader?.node === node },
+          generation: inSync.some((member) => member.node === node) ? 1 : 0,
+          ...(firstSlot !== undefined && { firstSlot }),
+        }));
+        const member = world.kubernetes.lastMemberOf(node);
+        world.answers.set(node, { ...world.answerOf(node, replicas), ...member });
+      }
+      world.kubernetes.nodesAct = false;
+      for (const name of shardLeases()) deleteLease(name);
+      for (const { kind, metadata, spec } of snapshot) {
+        const { resourceVersion: _, ...rest } = metadata;
+        if (kind === 'Lease') {
+          world.api.objects.create(Lease, 'default', { metadata: rest, spec } as never);
+        } else {
+          world.edit(ConfigMap, metadata.name, (object) => ({
+            ...object,
+            metadata: { ...object.metadata, annotations: metadata.annotations },
+          }));
+        }
+      }
+      world.restartOperator();
+    }
+
+    async function splitAfterSnapshot(isPlanned: boolean): Promise<KubernetesObject[]> {
+      world.splitsShards = isPlanned;
+      world.kubernetes.nodesSplit = false;
+      world.create(twoShards);
+      await world.settle();
+      const leases = shardLeases().map((name) => ({ ...world.get(Lease, name), kind: 'Lease' }));
+      const snapshot = [...leases, world.get(ConfigMap, 'demo-config')];
+      world.splitsShards = true;
+      world.kubernetes.nodesSplit = true;
+      await world.settle(60);
+      return snapshot;
+    }
+
+    for (const isPlanned of [false, true]) {
+      for (const isNoticed of [false, true]) {
+        it(`return from the nodes (planned before: ${isPlanned}, noticed: ${isNoticed})`, async () => {
+          const snapshot = await splitAfterSnapshot(isPlanned);
+          const before = describeShards();
+          restore(snapshot);
+          if (isNoticed) {
+            await world.settle();
+            expect(world.reasonOf('Degraded')).to.equal('LeasesOutdated');
+          }
+          for (const name of shardLeases()) deleteLease(name);
+          await world.settle();
+          expect(describeShards()).to.deep.equal(before);
+        });
+      }
+    }
+
+    it('return without a person if all other Leases are current', async () => {
+      await splitAfterSnapshot(false);
+      const before = describeShards();
+      const leases = shardLeases()
+        .filter((name) => name !== 'demo-shard-5')
+        .map((name) => ({ ...world.get(Lease, name), kind: 'Lease' }));
+      const { metadata } = world.get(ConfigMap, 'demo-config');
+      const annotations = { ...metadata.annotations, 'rdb.dev/splits': '4096/0,12288/1,2048/0' };
+      restore([
+        ...leases,
+        { apiVersion: 'v1', kind: 'ConfigMap', metadata: { ...metadata, annotations } },
+      ]);
+      await world.settle();
+      expect(describeShards()).to.deep.equal(before);
+    });
+
+    it('are not planned again while a node, which can know them, is silent', async () => {
+      world.splitsShards = false;
+      world.create(twoShards);
+      await world.settle();
+      world.splitsShards = true;
+      world.silent = true;
+      await world.settle();
+      expect(shardLeases()).to.have.length(2);
+    });
   });
 
   for (const isPrepared of [true, false]) {

@@ -11,16 +11,17 @@ import { limits } from '../limits.ts';
 import { ApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { type ShardLease, stayingNodes, wantedLastSlots } from '../observe-cluster.ts';
-import { formatKnownSplits, readKnownSplits } from '../plan/known-splits.ts';
+import { formatKnownSplits, readKnownSplits, type ShardSplit } from '../plan/known-splits.ts';
 import { planSplit, type SplitPlan, type SplittableShard } from '../plan/plan-split.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { copiesOf, findUnderReplicated, ledShards } from '../plan/serving-copies.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
+import { areLeasesBehind, checkLeasesNow } from './check-leases.ts';
 
 export async function splitShards(context: Context): Promise<void> {
   const { observed, findings, cluster, tools } = context;
-  await saveKnownSplits(context);
+  await saveKnownSplits(context, observed.splits);
   await saveLastSlots(context);
   // The volumes of the nodes can't store a split.
   if (context.resolved.persistence !== undefined) return;
@@ -31,7 +32,8 @@ export async function splitShards(context: Context): Promise<void> {
     initialShards: cluster.spec.shards,
     ...describeShards(context),
   });
-  if (plan === undefined || !(await createPlannedLease(context, plan))) return;
+  if (plan === undefined || !(await isNextShardUnused(context))) return;
+  if (!(await createPlannedLease(context, plan))) return;
   requestRecheck(findings, limits.failoverSettledMs);
   await tools.events.record(cluster, {
     reason: 'SplittingShard',
@@ -56,6 +58,15 @@ function mayPlanSplit({ observed, cluster, findings, figures }: Context): boolea
     ledShards(observed).size === observed.shardCount &&
     findUnderReplicated(observed, copiesOf(observed)).length === 0
   );
+}
+
+/** Nodes keep the slots of a shard for good, so its number must never get others (rule: restored-lease-trusted). */
+async function isNextShardUnused(context: Context): Promise<boolean> {
+  await checkLeasesNow(context);
+  const { findings } = context;
+  const isUnused = findings.silentNodes.size === 0 && !areLeasesBehind(context);
+  if (!isUnused) requestRecheck(findings, limits.failoverSettledMs);
+  return isUnused;
 }
 
 function describeShards(context: Context): {
@@ -109,9 +120,12 @@ async function createPlannedLease(
 }
 
 /** Stores where shards were split, in case somebody deletes a Lease. */
-async function saveKnownSplits(context: Context): Promise<void> {
+export async function saveKnownSplits(
+  context: Context,
+  splits: readonly ShardSplit[],
+): Promise<void> {
   const { observed, tools } = context;
-  const { configMap, splits } = observed;
+  const { configMap } = observed;
   const text = formatKnownSplits(splits);
   if (configMap === undefined || text === formatKnownSplits(readKnownSplits(configMap))) return;
   const { metadata } = configMap;

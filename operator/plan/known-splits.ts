@@ -2,6 +2,7 @@
  * The splits of a cluster, stored in an annotation of the ConfigMap. With it, the operator knows which
  * Leases must exist, and can create a deleted one again.
  */
+import type { NodeReplicas } from '@r-db/proto/node-replicas.ts';
 import { slotRangesOfLeases } from '@r-db/proto/slot-ranges.ts';
 import { shardToSlots } from '@r-db/proto/slots.ts';
 import { annotationOf, type KubernetesObject } from '../kubernetes-objects.ts';
@@ -29,6 +30,24 @@ export function readKnownSplits(configMap: KubernetesObject | undefined): ShardS
     splits.push({ firstSlot: Number(firstSlot), parent: parent ? Number(parent) : undefined });
   }
   return splits;
+}
+
+/**
+ * Returns the splits that nodes know, from the shard `next` on, in the order of the shards. After a restore of etcd,
+ * no object contains them any more (rule: restored-lease-trusted).
+ */
+export function findReportedSplits(answers: readonly NodeReplicas[], next: number): ShardSplit[] {
+  const replicas = Map.groupBy(
+    answers.flatMap((answer) => answer.replicas),
+    ({ shard }) => shard,
+  );
+  const splits: ShardSplit[] = [];
+  for (;;) {
+    const reports = replicas.get(next + splits.length) ?? [];
+    const firstSlot = reports.find((one) => one.firstSlot !== undefined)?.firstSlot;
+    if (firstSlot === undefined) return splits;
+    splits.push({ firstSlot, parent: reports.find((one) => one.parent !== undefined)?.parent });
+  }
 }
 
 /**
