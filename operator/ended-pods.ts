@@ -4,9 +4,15 @@
  * because new pods overwrite the node Leases before the shards continue.
  */
 import { memberOf } from '@r-db/proto/lease-fields.ts';
-import { memberText } from '@r-db/proto/leases.ts';
+import {
+  annotationNames,
+  endedIncarnations,
+  formatNodeLease,
+  memberText,
+} from '@r-db/proto/leases.ts';
 import { annotationOf, type KubernetesObject } from './kubernetes-objects.ts';
 import { annotations } from './object-names.ts';
+import type { Observed } from './observe-cluster.ts';
 import type { Context } from './reconcile-context.ts';
 
 /** Returns the annotation: `<member>=<UID of its pod>,...` for all members of Leases whose pods have certainly ended. */
@@ -43,4 +49,38 @@ export function recordEndedPods({ observed, cluster, tools: { history } }: Conte
     history.recordMember(cluster.metadata.uid, member, uid);
     history.recordEndedPod(uid);
   }
+}
+
+/** Adds the pods to the history whose nodes have recorded their own end. The operator can have missed the kubelet's report. */
+export function recordShutDownPods({ observed, tools }: Context): void {
+  for (const { podUid } of listShutDownNodes(observed)) tools.history.recordEndedPod(podUid);
+}
+
+/**
+ * Call this when the annotation has the ends that nodes have recorded. With that record, the only member of a set would
+ * continue by itself. The operator first checks the other volumes, because the Lease can be old (rule: recover-by-old-lease).
+ */
+export async function removeRecordedEnds({ observed, cluster, tools }: Context): Promise<void> {
+  const store = tools.leases(cluster.metadata.namespace);
+  for (const { lease, content, earlier } of listShutDownNodes(observed)) {
+    const { annotations: texts, spec } = formatNodeLease({
+      ...content,
+      revision: content.revision + 1,
+    });
+    const ended = earlier.length === 0 ? null : earlier.join();
+    await store.update(lease, { annotations: { ...texts, [annotationNames.ended]: ended }, spec });
+  }
+}
+
+/** Returns the nodes without a pod whose last incarnation has recorded its end. `earlier`: the other ended ones. */
+function listShutDownNodes({ nodes }: Observed) {
+  return nodes.flatMap(({ pod, lease: observed }) => {
+    if (pod !== undefined || observed?.content === undefined) return [];
+    const { lease, content } = observed;
+    const { member, podUid } = content;
+    if (member === undefined || podUid === undefined) return [];
+    const ended = endedIncarnations(lease);
+    if (!ended.includes(member.incarnation)) return [];
+    return [{ lease, content, podUid, earlier: ended.filter((one) => one !== member.incarnation) }];
+  });
 }

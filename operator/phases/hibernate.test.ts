@@ -1,4 +1,6 @@
+import type { V1PolicyRule } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { annotationNames } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
@@ -18,8 +20,11 @@ describe('hibernation', () => {
   const pods = () => world.list(resourceTypes.Pod);
   const contentsOfLeases = () =>
     world.list(resourceTypes.Lease).map(({ metadata, spec }) => [metadata.annotations, spec]);
-  const canUpdateLeases = () =>
-    JSON.stringify(world.get(resourceTypes.Role, 'demo-nodes')).includes('"update"');
+  const canUpdate = (lease: string): boolean =>
+    (world.get(resourceTypes.Role, 'demo-nodes')['rules'] as V1PolicyRule[]).some(
+      ({ verbs, resourceNames }) => verbs.includes('update') && resourceNames?.includes(lease),
+    );
+  const canUpdateLeases = () => canUpdate('demo-shard-0');
 
   it('stops all pods, and changes neither Leases nor volumes', async () => {
     world.create({ replicationFactor: 3, persistence });
@@ -87,6 +92,40 @@ describe('hibernation', () => {
     expect(world.kubernetes.copies.losses).to.deep.equal([]);
     expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
   });
+
+  for (const returnsEarlier of [false, true]) {
+    it(`needs no person if the operator misses the end of the pods (returns before the wake: ${returnsEarlier})`, async () => {
+      const listRecords = () =>
+        world
+          .list(resourceTypes.Lease)
+          .flatMap(({ metadata }) => metadata.annotations?.[annotationNames.ended] ?? []);
+      world.create({ replicationFactor: 3, persistence });
+      await world.settle();
+      world.editSpec({ hibernate: true });
+      await world.reconcile();
+      for (const ordinal of [0, 1, 2].filter((one) => canUpdate(`demo-node-${one}`))) {
+        const incarnation = world.kubernetes.lastMemberOf(`demo-${ordinal}`)?.incarnation;
+        world.edit(resourceTypes.Lease, `demo-node-${ordinal}`, (lease) => {
+          const annotations = {
+            ...lease.metadata.annotations,
+            [annotationNames.ended]: incarnation,
+          };
+          return { ...lease, metadata: { ...lease.metadata, annotations } };
+        });
+      }
+      while (pods().length > 0) world.kubernetes.act();
+      world.restartOperator();
+      if (returnsEarlier) {
+        await world.settle();
+        expect(listRecords(), 'with these, a node could continue alone').to.deep.equal([]);
+        world.restartOperator();
+      }
+      world.editSpec({ hibernate: false });
+      await world.passMinutes(2);
+      expect(world.reasonOf('Ready'), world.condition('Degraded')?.message).to.equal('Ready');
+      expect(world.kubernetes.copies.losses).to.deep.equal([]);
+    });
+  }
 
   for (const isInterrupted of [false, true]) {
     it(`needs no person if the operator restarts while the new pods start (interrupted: ${isInterrupted})`, async () => {

@@ -2,13 +2,13 @@
  * Stops all pods of a cluster and keeps its Leases and volumes (`spec.hibernate`).
  *
  * A node that ends normally leaves its in-sync sets, and the last one would have the only copy that
- * counts. So the nodes first lose the right to change Leases. Then they end without leaving, and every
+ * counts. So the nodes first lose the right to change shard Leases. Then they end without leaving, and every
  * member keeps a copy with all acknowledged writes.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { shardsMax } from '@r-db/proto/limits.ts';
 import { applyObject, tryWrite } from '../apply-object.ts';
-import { formatEndedPods } from '../ended-pods.ts';
+import { formatEndedPods, recordShutDownPods, removeRecordedEnds } from '../ended-pods.ts';
 import { annotationOf, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
@@ -43,14 +43,16 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
   await updateStoppedVolumes(context);
   const ordinals = observed.nodes.map(({ ordinal }) => ordinal);
   const shards = Math.min(observed.shardCount + 1, shardsMax);
-  const role = buildRole(cluster, { ordinals, shards, isReadOnly: true });
+  const role = buildRole(cluster, { ordinals, shards, areShardsReadOnly: true });
   const known = await view.get(resourceTypes.Role, keyOf(role));
   const isApplied = await applyObject(context, resourceTypes.Role, role, known);
   const set = observed.statefulSet;
   if (isApplied === undefined || set === undefined) return true;
   findings.statefulSet = set;
+  recordShutDownPods(context);
   const ended = formatEndedPods(context);
   if (set.spec?.['replicas'] === 0 && (annotationOf(set, annotations.endedPods) ?? '') === ended) {
+    await removeRecordedEnds(context);
     return true;
   }
   const texts = { ...set.metadata.annotations, [annotations.endedPods]: ended };

@@ -23,19 +23,22 @@ export interface LeaseNumbers {
   /** Ordinals of the nodes. */
   readonly ordinals: readonly number[];
   readonly shards: number;
-  /** The pods can't change Leases. The default is false. */
-  readonly isReadOnly?: boolean;
+  /** The pods can't change the Leases of shards. The default is false. */
+  readonly areShardsReadOnly?: boolean;
 }
 
 /** RBAC can restrict get and update to names, but not list and watch. */
 export function buildRole(cluster: RDbCluster, names: LeaseNumbers): KubernetesObject {
   const leases = { apiGroups: ['coordination.k8s.io'], resources: ['leases'] };
+  const all = leaseNames(cluster, names);
+  const byName = names.areShardsReadOnly
+    ? [
+        { verbs: ['get'], resourceNames: all },
+        { verbs: ['update'], resourceNames: leaseNames(cluster, { ...names, shards: 0 }) },
+      ]
+    : [{ verbs: ['get', 'update'], resourceNames: all }];
   const rules: V1PolicyRule[] = [
-    {
-      ...leases,
-      verbs: names.isReadOnly ? ['get'] : ['get', 'update'],
-      resourceNames: leaseNames(cluster, names),
-    },
+    ...byName.map((rule) => ({ ...leases, ...rule })),
     { ...leases, verbs: ['list', 'watch'] },
   ];
   return buildOwnedObject(cluster, {
