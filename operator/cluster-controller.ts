@@ -1,17 +1,18 @@
 /** Takes clusters from the work queue and reconciles a few of them at a time. */
 import { messageOf } from './errors.ts';
+import type { FiguresCollector } from './figures-collector.ts';
 import type { ObjectKey } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { isApiError, type View } from './object-api.ts';
 import { type Outcome, reconcile } from './reconcile.ts';
-import type { Figures, Tools } from './reconcile-context.ts';
+import type { Tools } from './reconcile-context.ts';
 import type { WorkQueue } from './work-queue.ts';
 
 export interface ControllerOptions {
   readonly queue: WorkQueue;
   readonly tools: Tools;
   readonly view: View;
-  figuresOf(key: string): Figures | undefined;
+  readonly figures: Pick<FiguresCollector, 'of' | 'measure'>;
   /** Returns a number from 0 to 1. */
   random(): number;
   /** Milliseconds of a clock that never goes back. */
@@ -42,14 +43,18 @@ async function runWorker(options: ControllerOptions): Promise<void> {
 }
 
 async function reconcileKey(options: ControllerOptions, key: string): Promise<void> {
-  const { queue, tools, view, figuresOf, monotonicMs, onReconciled } = options;
+  const { queue, tools, view, figures, monotonicMs, onReconciled } = options;
   const startMs = monotonicMs();
   let outcome: Outcome | undefined;
   let error: unknown;
   let retryInMs: number | undefined;
   try {
-    const failures = queue.failures(key);
-    outcome = await reconcile(tools, view, parseKey(key), { figures: figuresOf(key), failures });
+    const cluster = parseKey(key);
+    outcome = await reconcile(tools, view, cluster, {
+      figures: figures.of(key),
+      measure: () => figures.measure(cluster),
+      failures: queue.failures(key),
+    });
     if (outcome.kind === 'blocked') retryInMs = queue.retry(key);
     else queue.forget(key);
     if (outcome.kind !== 'gone') queue.addAfter(key, recheckInMs(outcome, options));

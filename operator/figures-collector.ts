@@ -68,21 +68,26 @@ export class FiguresCollector {
   }
 
   async collect(): Promise<void> {
-    const { clusters, onChange } = this.#options;
-    const keys = clusters();
+    const keys = this.#options.clusters();
     const names = new Set(keys.map(keyText));
     for (const name of this.#figures.keys()) if (!names.has(name)) this.#figures.delete(name);
     await eachBounded(keys, limits.workers, async (key) => {
-      const figures = await this.#collectOne(key).catch((error: unknown) => {
-        // The reconcile reports this error.
-        if (error instanceof ObjectTooLargeError) return undefined;
-        throw error;
-      });
-      if (figures === undefined) return;
-      const before = this.#figures.get(keyText(key));
-      this.#figures.set(keyText(key), figures);
-      if (statusText(figures) !== statusText(before)) onChange(keyText(key));
+      await this.measure(key);
     });
+  }
+
+  /** Asks the nodes of one cluster now, and stores their figures. Returns undefined if the cluster can't be read. */
+  async measure(key: ObjectKey): Promise<Figures | undefined> {
+    const figures = await this.#collectOne(key).catch((error: unknown) => {
+      // The reconcile reports this error.
+      if (error instanceof ObjectTooLargeError) return undefined;
+      throw error;
+    });
+    if (figures === undefined) return undefined;
+    const before = this.#figures.get(keyText(key));
+    this.#figures.set(keyText(key), figures);
+    if (statusText(figures) !== statusText(before)) this.#options.onChange(keyText(key));
+    return figures;
   }
 
   /** Returns undefined if the cluster no longer exists. */

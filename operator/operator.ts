@@ -172,7 +172,7 @@ export class Operator implements AsyncDisposable {
         queue: this.#queue,
         tools: this.#tools,
         view: this.#view,
-        figuresOf: (key) => this.#figures.of(key),
+        figures: this.#figures,
         random,
         monotonicMs: () => scheduler.nowMs(),
         onReconciled: (result) => this.#handleReconciled(result),

@@ -77,6 +77,8 @@ export interface Outcome {
 
 export interface ReconcileOptions {
   readonly figures?: Figures | undefined;
+  /** Asks the nodes for new figures. The default returns `figures`. */
+  readonly measure?: () => Promise<Figures | undefined>;
   /** Number of consecutive failed reconciles of this cluster. */
   readonly failures?: number;
 }
@@ -90,7 +92,7 @@ export async function reconcile(
   tools: Tools,
   view: View,
   key: ObjectKey,
-  { figures, failures = 0 }: ReconcileOptions = {},
+  { figures, measure = async () => figures, failures = 0 }: ReconcileOptions = {},
 ): Promise<Outcome> {
   const object = await view.get(resourceTypes.RDbCluster, key);
   // Kubernetes deletes all owned objects. New ones would only delay that.
@@ -101,6 +103,7 @@ export async function reconcile(
   const found = asCluster(object);
   const observed = await observeCluster(view, found);
   const cluster = keepAuthentication(found, observed);
+  const budgetProblems = await findBudgetProblems({ cluster, observed, figures }, measure);
   const nowMs = tools.nowMs();
   const hosts = new Map((await tools.listHosts()).map((host) => [host.name, host]));
   const resolved = withEffectiveMinInSync(observed, resolveSpec(cluster, observed.splits.length));
@@ -114,7 +117,7 @@ export async function reconcile(
       problems: [
         ...findVersionProblems({ cluster, observed, tools }),
         ...resolved.problems,
-        ...findBudgetProblems({ cluster, observed, figures }),
+        ...budgetProblems,
       ],
       externalAddresses: findExternalAddresses(observed, hosts),
     },

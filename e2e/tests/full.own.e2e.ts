@@ -23,8 +23,6 @@ const cluster: FaultCluster = {
 const fillMs = 60_000;
 /** Time for three nodes to end, start and receive all data, one after the other. */
 const rolledMs = 300_000;
-/** Full nodes hold about 320 MB, and nodes with the lower limit 131 MB. */
-const measuredBytesMin = 200e6;
 const seed = 1;
 
 describe('a cluster whose memory is full', function fullCluster() {
@@ -74,11 +72,6 @@ describe('a cluster whose memory is full', function fullCluster() {
   it('refuses a memory limit that is too low for its data', async () => {
     const patch = JSON.stringify({ spec: { resources: { limits: { memory: '512Mi' } } } });
     const of = ['rdb', '-n', cluster.namespace, cluster.name];
-    // The operator measures every 15 s, and a fast machine gets here earlier.
-    await waitUntil('the operator has measured the data', fillMs, async () => {
-      const bytes = await kubectl('get', ...of, '-o', 'jsonpath={.status.bytes}');
-      return Number(bytes) >= measuredBytesMin;
-    });
     await kubectl('patch', ...of, '--type=merge', '--patch', patch);
     await kubectl('wait', ...of, '--for=condition=ConfigurationValid=False', '--timeout=60s');
     const conditions = await kubectl('get', ...of, '-o', 'jsonpath={.status.conditions}');

@@ -21,7 +21,7 @@ describe('hibernation', () => {
   const contentsOfLeases = () =>
     world.list(resourceTypes.Lease).map(({ metadata, spec }) => [metadata.annotations, spec]);
   const canUpdate = (lease: string): boolean =>
-    (world.get(resourceTypes.Role, 'demo-nodes')['rules'] as V1PolicyRule[]).some(
+    (world.get(resourceTypes.Role, 'demo-nodes')['rules'] as unknown as V1PolicyRule[]).some(
       ({ verbs, resourceNames }) => verbs.includes('update') && resourceNames?.includes(lease),
     );
   const canUpdateLeases = () => canUpdate('demo-shard-0');

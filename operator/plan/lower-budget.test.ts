@@ -62,6 +62,17 @@ describe('a spec that leaves less memory for data', () => {
     });
   }
 
+  it('is refused if the data has grown since the last measurement', async () => {
+    await fillCluster(450);
+    const before = readTemplate();
+    const current = world.figures();
+    world.loads.clear();
+    world.editSpec(withLimit('768Mi'));
+    await world.reconcile({ figures: world.figures(), measure: async () => current });
+    expect(readTemplate()).to.deep.equal(before);
+    expect(world.condition('ConfigurationValid')?.message).to.contain('the data needs 482Mi');
+  });
+
   const harmless: Readonly<Record<string, Partial<RDbClusterSpec>>> = {
     'more nodes': { nodes: 6 },
     'fewer copies': { replicationFactor: 2 },

@@ -17,13 +17,37 @@ const { keptFreeMebibytes } = limits.nodeMemory;
 
 type Input = Pick<Context, 'cluster' | 'observed' | 'figures'>;
 
-/** Returns an error of the spec if it lowers the data budget of nodes below their share of the data. */
-export function findBudgetProblems({ cluster, observed, figures }: Input): string[] {
+/** MiB for data on each node. */
+interface BudgetChange {
+  readonly before: number;
+  readonly budget: number;
+}
+
+/**
+ * Returns an error of the spec if it lowers the data budget of nodes below their share of the data.
+ * `measure` asks the nodes for new figures.
+ */
+export async function findBudgetProblems(
+  input: Input,
+  measure: () => Promise<Figures | undefined>,
+): Promise<string[]> {
+  const { cluster, observed } = input;
   const { statefulSet } = observed;
   const before = Number(statefulSet && annotationOf(statefulSet, annotations.dataBudget));
   const budget = resolveDataBudget(cluster);
   // A cache evicts what doesn't fit.
   if (!(budget > 0 && budget < before) || cluster.spec.memory.whenFull !== 'Refuse') return [];
+  const problems = judgeBudget(input, { before, budget });
+  if (problems.length > 0) return problems;
+  // The data can have grown since the last measurement.
+  return judgeBudget({ ...input, figures: await measure() }, { before, budget });
+}
+
+function judgeBudget(
+  { cluster, observed, figures }: Input,
+  { before, budget }: BudgetChange,
+): string[] {
+  const { statefulSet } = observed;
   const change = `the spec lowers the memory for data of each node from ${before}Mi to ${budget}Mi`;
   const refuse = (needed: number): string[] => [
     `${change}, and the data needs ${needed}Mi: raise resources.limits.memory or nodes, delete keys, or undo the change`,
