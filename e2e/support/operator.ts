@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { productName } from '../image/product.ts';
 import { listObjects } from './api-server.ts';
 import { testEnvironment } from './environment.ts';
-import { helm, makeNamespace } from './kubectl.ts';
+import { helm, kubectl, makeNamespace, wait } from './kubectl.ts';
 import type { Pod } from './pods.ts';
 
 export const operatorNamespace = 'rdb-system';
@@ -25,6 +25,14 @@ export async function operatorPods(): Promise<readonly Pod[]> {
   const selection = { namespace: operatorNamespace, labelSelector: operatorLabels };
   const pods = await listObjects<Pod>('Pod', selection);
   return pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+}
+
+/** Stops or starts the operator, and waits for its pods. */
+export async function scaleOperator(replicas: number): Promise<void> {
+  const place = ['-n', operatorNamespace] as const;
+  await kubectl('scale', 'deployment', ...place, '-l', operatorLabels, `--replicas=${replicas}`);
+  if (replicas === 0) await wait('delete', 60, ...place, 'pod', '-l', operatorLabels);
+  else await kubectl('rollout', 'status', 'deployment', ...place, '-l', operatorLabels);
 }
 
 /** Returns the user name of the operator at the API server. */

@@ -8,7 +8,7 @@ import { waitUntil } from '../cluster/run-command.ts';
 import { demo, nodePods, requireDemo } from '../support/demo.ts';
 import { readCommands, runShell } from '../support/documented-commands.ts';
 import { getJson, kubectl, tryKubectl, wait } from '../support/kubectl.ts';
-import { operatorLabels, operatorNamespace, operatorPods } from '../support/operator.ts';
+import { operatorNamespace, operatorPods, scaleOperator } from '../support/operator.ts';
 import type { Pod } from '../support/pods.ts';
 
 const name = `${demo.name}-peers`;
@@ -130,11 +130,4 @@ function starts({ metadata, status }: Pod): readonly unknown[] {
     metadata.uid,
     ...(status.containerStatuses ?? []).map(({ restartCount }) => restartCount),
   ];
-}
-
-async function scaleOperator(replicas: number): Promise<void> {
-  const place = ['-n', operatorNamespace] as const;
-  await kubectl('scale', 'deployment', ...place, '-l', operatorLabels, `--replicas=${replicas}`);
-  if (replicas === 0) await wait('delete', 60, ...place, 'pod', '-l', operatorLabels);
-  else await kubectl('rollout', 'status', 'deployment', ...place, '-l', operatorLabels);
 }
