@@ -26,7 +26,8 @@ export function formatEndedPods({ observed, cluster, tools: { history } }: Conte
   ];
   const entries = members.flatMap((member) => {
     const uid = history.podUidOf(cluster.metadata.uid, member);
-    return uid !== undefined && history.hasPodEnded(uid) ? `${memberText(member)}=${uid}` : [];
+    const hasEnded = uid !== undefined && history.hasPodEnded(cluster.metadata.uid, uid);
+    return hasEnded ? `${memberText(member)}=${uid}` : [];
   });
   return [...new Set(entries)].sort().join();
 }
@@ -47,13 +48,15 @@ export function recordEndedPods({ observed, cluster, tools: { history } }: Conte
     const member = memberOf(name);
     if (member === undefined || uid === undefined) continue;
     history.recordMember(cluster.metadata.uid, member, uid);
-    history.recordEndedPod(uid);
+    history.recordClaimedEnd(cluster.metadata.uid, uid);
   }
 }
 
 /** Adds the pods to the history whose nodes have recorded their own end. The operator can have missed the kubelet's report. */
-export function recordShutDownPods({ observed, tools }: Context): void {
-  for (const { podUid } of listShutDownNodes(observed)) tools.history.recordEndedPod(podUid);
+export function recordShutDownPods({ observed, cluster, tools }: Context): void {
+  for (const { podUid } of listShutDownNodes(observed)) {
+    tools.history.recordClaimedEnd(cluster.metadata.uid, podUid);
+  }
 }
 
 /**

@@ -30,6 +30,7 @@ export class ObservationHistory {
   readonly #leaseChecksMs = new Map<string, number>();
   readonly #podOfMember = new Map<string, string>();
   readonly #hasPodEnded = new Map<string, true>();
+  readonly #claimedEnds = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
@@ -57,14 +58,19 @@ export class ObservationHistory {
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
   }
 
-  /** Records that this pod has certainly ended. */
+  /** Records that the kubelet has reported the end of this pod. */
   recordEndedPod(uid: string): void {
     setBounded(this.#hasPodEnded, uid, true);
   }
 
-  /** True if the kubelet has reported that all containers of the pod terminated for good. */
-  hasPodEnded(podUid: string): boolean {
-    return this.#hasPodEnded.has(podUid);
+  /** Records an end that an object of a cluster names. It only counts there, because a node can write any UID into its Lease. */
+  recordClaimedEnd(clusterUid: string, podUid: string): void {
+    setBounded(this.#claimedEnds, `${clusterUid}/${podUid}`, true);
+  }
+
+  /** True if the kubelet or this cluster has reported that the pod terminated for good. */
+  hasPodEnded(clusterUid: string, podUid: string): boolean {
+    return this.#hasPodEnded.has(podUid) || this.#claimedEnds.has(`${clusterUid}/${podUid}`);
   }
 
   /** Records the content of a shard Lease, in case somebody deletes the Lease. */

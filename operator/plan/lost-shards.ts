@@ -114,7 +114,7 @@ export function memberState(member: Member, observed: Observed, context: LossCon
     return { kind: 'gone', cause: 'ContainerRestarted' };
   }
   const listed = node.lease === undefined ? [] : endedIncarnations(node.lease.lease);
-  const hasEndedPod = podUid !== undefined && context.history.hasPodEnded(podUid);
+  const hasEndedPod = podUid !== undefined && context.history.hasPodEnded(uid, podUid);
   if (hasEndedPod || listed.includes(member.incarnation)) {
     return { kind: 'gone', cause: 'PodEnded' };
   }
