@@ -95,10 +95,12 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   const parsed = readLeases(cluster, leases, unreadable);
   const ownSet = isOwn(cluster, statefulSet) ? statefulSet : undefined;
   const ownConfigMap = isOwn(cluster, configMap) ? configMap : undefined;
-  const { planned } = parsed;
-  const splits = withLeases(cluster, readKnownSplits(ownConfigMap), parsed);
-  const shardCount = cluster.spec.shards + splits.length - (planned === undefined ? 0 : 1);
-  const known = { cluster, claims, shardCount, shards: parsed.shards, statefulSet: ownSet };
+  const splits = withLeases(cluster, readKnownSplits(ownConfigMap), parsed.shards);
+  const lastShard = cluster.spec.shards + splits.length - 1;
+  const planned = findPlannedShard(parsed.shards, lastShard);
+  const shards = new Map([...parsed.shards].filter(([shard]) => shard !== planned?.shard));
+  const shardCount = planned?.shard === lastShard ? lastShard : lastShard + 1;
+  const known = { cluster, claims, shardCount, shards, statefulSet: ownSet };
   const storing = findStoringOrdinals(known);
   return {
     cluster,
@@ -116,7 +118,7 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
     ),
     claims,
     nodes: observeNodes(cluster, { pods, leases: parsed.nodes, statefulSet: ownSet, storing }),
-    shards: parsed.shards,
+    shards,
     shardCount,
     splits,
     planned,
@@ -128,18 +130,25 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
 function withLeases(
   { spec }: RDbCluster,
   stored: readonly ShardSplit[],
-  { shards, planned }: Pick<ReturnType<typeof readLeases>, 'shards' | 'planned'>,
+  shards: Observed['shards'],
 ): ShardSplit[] {
   const splits = [...stored];
   for (let shard = spec.shards + splits.length; ; shard++) {
-    const firstSlot = shards.get(shard)?.content?.firstSlot;
-    if (firstSlot === undefined) break;
-    splits.push({ firstSlot, parent: undefined });
+    const { firstSlot, parent } = shards.get(shard)?.content ?? {};
+    if (firstSlot === undefined) return splits;
+    splits.push({ firstSlot, parent });
   }
-  if (planned?.shard === spec.shards + splits.length) {
-    splits.push({ firstSlot: planned.firstSlot, parent: planned.parent });
+}
+
+/** Shards split one at a time. So if the Lease of an earlier shard names a parent, somebody has restored it. */
+function findPlannedShard(shards: Observed['shards'], lastShard: number): PlannedShard | undefined {
+  for (const [shard, { lease, content }] of shards) {
+    if (shard < lastShard || content === undefined) continue;
+    const { firstSlot, parent } = content;
+    if (firstSlot === undefined || parent === undefined) continue;
+    return { shard, firstSlot, parent, lease, content };
   }
-  return splits;
+  return undefined;
 }
 
 /** The annotation `rdb.dev/last-slot` that the Lease of each shard should have. */
@@ -212,7 +221,6 @@ function readLeases(
 ) {
   const nodes = new Map<number, NodeLease>();
   const shards = new Map<number, ShardLease>();
-  let planned: PlannedShard | undefined;
   for (const object of objects) {
     if (!isOwn(cluster, object)) continue;
     const { name } = object.metadata;
@@ -225,16 +233,10 @@ function readLeases(
     } else if (shard !== undefined && isShard(cluster, shard, object)) {
       const { lease, content: parsed } = parsedShardLease(object);
       if (!parsed.ok) unreadable.push(`Lease ${name}: ${parsed.error.message}`);
-      const content = parsed.ok ? parsed.content : undefined;
-      const { firstSlot, parent } = content ?? {};
-      if (content !== undefined && firstSlot !== undefined && parent !== undefined) {
-        planned = { shard, firstSlot, parent, lease, content };
-      } else {
-        shards.set(shard, { lease, content });
-      }
+      shards.set(shard, { lease, content: parsed.ok ? parsed.content : undefined });
     }
   }
-  return { nodes, shards, planned };
+  return { nodes, shards };
 }
 
 /** Only the Lease of a shard that was split off contains its first slot. */

@@ -250,6 +250,19 @@ describe('splits of shards', () => {
       expect(describeShards()).to.deep.equal(before);
     });
 
+    it('are reported if only the Lease of an earlier split is planned again', async () => {
+      const saved = (await splitAfterSnapshot(true)).filter(({ kind }) => kind === 'Lease');
+      const before = describeShards();
+      const later = [3, 4, 5].map((shard) => world.get(Lease, `demo-shard-${shard}`));
+      restore([...saved, ...later.map((lease) => ({ ...lease, kind: 'Lease' }))]);
+      await world.settle();
+      expect(world.reasonOf('Degraded')).to.equal('LeasesOutdated');
+      expect(world.cluster.status?.shards).to.include({ total: 6 });
+      for (const name of shardLeases()) deleteLease(name);
+      await world.settle();
+      expect(describeShards()).to.deep.equal(before);
+    });
+
     it('are not planned again while a node, which can know them, is silent', async () => {
       world.splitsShards = false;
       world.create(twoShards);
