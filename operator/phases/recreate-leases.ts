@@ -152,9 +152,11 @@ async function recreateLease(
 ): Promise<void> {
   const { cluster, tools, findings, acceptance, observed } = context;
   const split = observed.splits[shard - cluster.spec.shards];
-  const state = split && stateOfSplit(replies, shard);
+  // Shards split one at a time, so only the last one can still be planned.
+  const parent = shard === firstUnusedShard(observed) - 1 ? split?.parent : undefined;
+  const state = split && stateOfSplit(replies, { shard, mayBePlanned: parent !== undefined });
   // The next answers will show whether the split was committed.
-  if (state === 'Splitting' || (state === 'Parent' && split?.parent === undefined)) return;
+  if (state === 'Splitting' || (state === 'Parent' && parent === undefined)) return;
   const answers = replies.flatMap((reply) => (reply === undefined ? [] : holderOf(reply, shard)));
   const fork = findFork(answers);
   if (fork !== undefined && !acceptance.shards.has(shard)) {
@@ -194,7 +196,7 @@ async function recreateLease(
     inSync,
     lastSlot: wantedLastSlots(observed)[shard],
     ...(split && { firstSlot: split.firstSlot, splitEpoch }),
-    ...(state === 'Parent' && { parent: split?.parent }),
+    ...(state === 'Parent' && { parent }),
   };
   const lease = buildShardLease(cluster, shard, content, tools.nowMs());
   try {
@@ -332,11 +334,13 @@ function isWaitingForVolumes(
  */
 function stateOfSplit(
   replies: readonly (NodeReplicas | undefined)[],
-  shard: number,
+  { shard, mayBePlanned }: { readonly shard: number; readonly mayBePlanned: boolean },
 ): ReplicaState['slots'] {
   const replicas = replies.flatMap(
     (reply) => reply?.replicas.filter((replica) => replica.shard === shard) ?? [],
   );
+  // The split was complete, and all processes that knew it have ended. No later answer will show more.
+  if (replicas.length === 0 && !mayBePlanned) return undefined;
   if (replicas.some(({ slots }) => slots === undefined)) return undefined;
   return replicas.some(({ slots }) => slots === 'Splitting') ? 'Splitting' : 'Parent';
 }

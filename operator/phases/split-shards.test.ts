@@ -263,6 +263,43 @@ describe('splits of shards', () => {
       expect(describeShards()).to.deep.equal(before);
     });
 
+    for (const [origin, splits] of [
+      ['from the nodes', undefined],
+      ['with their parents', '4096/0,12288/1,2048/0,10240/1'],
+    ] as const) {
+      it(`begin empty if all nodes restart without Leases (splits known ${origin})`, async () => {
+        const snapshot = await splitAfterSnapshot(false);
+        const listSlots = () => describeShards().map((one) => [one.firstSlot, one.lastSlot]);
+        const before = listSlots();
+        restore(snapshot);
+        await world.reconcile();
+        world.edit(ConfigMap, 'demo-config', ({ metadata, ...rest }) => {
+          const annotations = {
+            ...metadata.annotations,
+            ...(splits && { 'rdb.dev/splits': splits }),
+          };
+          return { ...rest, metadata: { ...metadata, annotations } };
+        });
+        for (const name of shardLeases()) deleteLease(name);
+        world.kubernetes.nodesAct = true;
+        // Without a Lease, a new process only knows the first shards.
+        const replicas = [0, 1].map((shard) => ({ ...unknown, shard }));
+        for (const node of ['demo-0', 'demo-1', 'demo-2']) {
+          world.kubernetes.restartContainer(node);
+          const member = world.kubernetes.lastMemberOf(node);
+          world.answers.set(node, { ...world.answerOf(node, replicas), ...member });
+        }
+        await world.settle();
+        // The last shard can still be planned if its parent is known.
+        const lost = splits === undefined ? '0-5' : '0-4';
+        expect(world.condition('Degraded')?.message).to.include(`accept-data-loss=${lost}`);
+        world.annotate({ 'rdb.dev/accept-data-loss': lost });
+        await world.passMinutes(1);
+        expect(listSlots()).to.deep.equal(before);
+        expect(world.reasonOf('Ready')).to.equal('Ready');
+      });
+    }
+
     it('are not planned again while a node, which can know them, is silent', async () => {
       world.splitsShards = false;
       world.create(twoShards);
