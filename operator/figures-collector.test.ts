@@ -65,6 +65,30 @@ describe('the figures of a cluster', () => {
     expect(figures?.nodes.get('demo-1')).to.include({ cpuUsed: undefined, splitsShards: true });
   });
 
+  it('cause no series of reconciles while a lower memory limit is not applied', async () => {
+    const key = { namespace: 'default', name: 'demo' };
+    let round = 0;
+    /** Each measurement takes a moment, and finds other figures. */
+    const measure = () => {
+      world.offsetMs += 10;
+      nowMs = world.nowMs();
+      const memoryUsed = round++ % 2 === 0 ? 0.1 : 0.2;
+      for (const node of ['demo-0', 'demo-1', 'demo-2']) answers.set(node, { memoryUsed });
+      return collector.measure(key);
+    };
+    const reconcile = () => world.reconcile({ figures: collector.of('default/demo'), measure });
+    await measure();
+    world.editSpec({ paused: true, resources: { limits: { memory: '900Mi' } } });
+    await reconcile();
+    expect(round).to.equal(2);
+    const before = changes;
+    await reconcile();
+    expect(changes, 'each change causes the next reconcile').to.equal(before);
+    world.offsetMs += limits.figuresEveryMs / 2;
+    await reconcile();
+    expect(round, 'older figures must not accept the limit').to.equal(3);
+  });
+
   it('explain why a node with full memory does not become ready', async () => {
     world.kubernetes.broken.add('demo-1');
     await world.settle();

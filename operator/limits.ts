@@ -284,6 +284,8 @@ export const limits = {
   figuresTimeoutMs: 2_000,
   /** Older figures don't describe the present. Three collections may fail. */
   figuresFreshMs: 45_000,
+  /** Older figures can't accept a lower memory limit. This time covers the reconcile that has measured them. */
+  budgetFiguresMs: 3_000,
   /** Time over which operations are averaged, before they move leaders. */
   operationsAverageMs: 120_000,
   /** Proposed moves in the status, which must stay small. Approve them to see the next ones. */

@@ -103,7 +103,7 @@ export async function reconcile(
   const found = asCluster(object);
   const observed = await observeCluster(view, found);
   const cluster = keepAuthentication(found, observed);
-  const budgetProblems = await findBudgetProblems({ cluster, observed, figures }, measure);
+  const budgetProblems = await findBudgetProblems({ cluster, observed, figures, tools }, measure);
   const nowMs = tools.nowMs();
   const hosts = new Map((await tools.listHosts()).map((host) => [host.name, host]));
   const resolved = withEffectiveMinInSync(observed, resolveSpec(cluster, observed.splits.length));

@@ -15,7 +15,7 @@ import { isReady } from './pod-health.ts';
 const mebibyte = 1024 ** 2;
 const { keptFreeMebibytes } = limits.nodeMemory;
 
-type Input = Pick<Context, 'cluster' | 'observed' | 'figures'>;
+type Input = Pick<Context, 'cluster' | 'observed' | 'figures' | 'tools'>;
 
 /** MiB for data on each node. */
 interface BudgetChange {
@@ -37,10 +37,23 @@ export async function findBudgetProblems(
   const budget = resolveDataBudget(cluster);
   // A cache evicts what doesn't fit.
   if (!(budget > 0 && budget < before) || cluster.spec.memory.whenFull !== 'Refuse') return [];
+  const isMeasured = hasJustMeasured(input);
   const problems = judgeBudget(input, { before, budget });
-  if (problems.length > 0) return problems;
+  if (problems.length > 0 || isMeasured) return problems;
   // The data can have grown since the last measurement.
   return judgeBudget({ ...input, figures: await measure() }, { before, budget });
+}
+
+/**
+ * True if the figures are new, and later than the spec. New figures can cause a reconcile. If that measured again,
+ * the reconciles of a paused or blocked cluster would never end.
+ */
+function hasJustMeasured({ cluster, figures, tools }: Input): boolean {
+  const { uid, generation } = cluster.metadata;
+  const nowMs = tools.nowMs();
+  const noticedMs = tools.history.firstNoticedMs(`${uid}/${generation} lowers the budget`, nowMs);
+  if (figures === undefined || figures.collectedMs <= noticedMs) return false;
+  return nowMs - figures.collectedMs < limits.budgetFiguresMs;
 }
 
 function judgeBudget(
