@@ -205,6 +205,8 @@ async function ensureLeases(context: Context): Promise<void> {
 /** True if pods may have run. From then on, a missing shard Lease was deleted. */
 function isEstablished({ observed, cluster }: Context): boolean {
   if (observed.statefulSet !== undefined || (cluster.status?.shards?.led ?? 0) > 0) return true;
+  // Pods outlive a StatefulSet that is being replaced, and the status has no led shards while all Leases are missing.
+  if (observed.nodes.some(({ pod, lease }) => pod && lease?.content?.member)) return true;
   if (observed.claims.some((claim) => isOwnClaim(cluster, claim))) return true;
   return [...observed.shards.values()].some(
     ({ content }) => content === undefined || content.epoch > 0,

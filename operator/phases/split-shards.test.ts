@@ -300,6 +300,20 @@ describe('splits of shards', () => {
       });
     }
 
+    it('return after a person has undone volumes that were added before they were known', async () => {
+      const snapshot = await splitAfterSnapshot(false);
+      const before = describeShards();
+      restore(snapshot);
+      world.editSpec({ persistence: { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } });
+      for (const name of shardLeases()) deleteLease(name);
+      await world.settle();
+      expect(world.reasonOf('Ready')).to.equal('ConfigurationInvalid');
+      world.editSpec({ persistence: undefined });
+      await world.settle();
+      expect(describeShards()).to.deep.equal(before);
+      expect(world.find(resourceTypes.StatefulSet, 'demo')).not.to.equal(undefined);
+    });
+
     it('are not planned again while a node, which can know them, is silent', async () => {
       world.splitsShards = false;
       world.create(twoShards);
