@@ -99,6 +99,15 @@ describe('a shard that splits', () => {
     expect(leases.objects.get('demo-shard-0')?.annotations['rdb.dev/last-slot']).to.equal('8191');
   }).timeout(60_000);
 
+  // The operator must not take this report for a planned shard.
+  it('is reported without a revision if a node only knows the Lease of a later shard', async () => {
+    const [{ host }] = all as [EngineNode];
+    const content = { ...newContent(nodes), firstSlot: 4_096 };
+    storeShardLease(leases, { ...identity, shard: 2, content });
+    await until(() => host.replicas().length === 3);
+    expect(host.replicas()[1]).to.include({ slots: 'Parent', revision: 0, leaseLost: true });
+  });
+
   it('redirects clients of a follower that has not seen the prepared Lease', async () => {
     const [leader, follower] = all as [EngineNode, EngineNode];
     await until(() => all.every(({ host }) => host.replicas()[0]?.inSync.length === 2));

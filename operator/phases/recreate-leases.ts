@@ -339,8 +339,10 @@ function stateOfSplit(
   const replicas = replies.flatMap(
     (reply) => reply?.replicas.filter((replica) => replica.shard === shard) ?? [],
   );
+  // A node also reports a shard that it has never seen, if it has the Lease of a later one.
+  const isUnknown = replicas.every(({ slots, revision }) => slots === 'Parent' && revision === 0);
   // The split was complete, and all processes that knew it have ended. No later answer will show more.
-  if (replicas.length === 0 && !mayBePlanned) return undefined;
+  if (isUnknown && !mayBePlanned) return undefined;
   if (replicas.some(({ slots }) => slots === undefined)) return undefined;
   return replicas.some(({ slots }) => slots === 'Splitting') ? 'Splitting' : 'Parent';
 }

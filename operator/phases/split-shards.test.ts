@@ -160,6 +160,25 @@ describe('splits of shards', () => {
     expect(created).to.deep.equal([newLease, 'demo-shard-0']);
   });
 
+  it('begin empty if all nodes restart while only the Leases of later shards exist', async () => {
+    world.create(twoShards);
+    await world.settle(60);
+    deleteLease(newLease);
+    for (const node of ['demo-0', 'demo-1', 'demo-2']) {
+      world.kubernetes.restartContainer(node);
+      // A node reports all shards up to the last one whose Lease it has seen.
+      const answer = world.answerOf(node, [{ ...unknown, slots: 'Parent' }]);
+      world.answers.set(node, { ...answer, ...world.kubernetes.lastMemberOf(node) });
+    }
+    await world.settle();
+    expect(world.condition('Degraded')?.message).to.include('accept-data-loss=0-5');
+    world.annotate({ 'rdb.dev/accept-data-loss': '0-5' });
+    await world.passMinutes(1);
+    expect(annotationsOf(newLease)).to.include({ 'rdb.dev/first-slot': '4096' });
+    expect(annotationsOf(newLease)).not.to.have.property('rdb.dev/parent');
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
   describe('that a restore of etcd has removed', () => {
     const { ConfigMap, Lease } = resourceTypes;
     const contentOf = (name: string): ShardLeaseContent => {
