@@ -11,7 +11,13 @@ import { type HttpRequest, openStream, sendRequest } from './api-server-request.
 import { BoundedJson, type ObjectBound } from './bounded-json.ts';
 import { isNotFound, KubernetesError } from './kubernetes-error.ts';
 import { requestTimeoutMs } from './limits.ts';
-import { type KubernetesObject, type ObjectReference, pathOf, type Resource } from './resources.ts';
+import {
+  type KubernetesObject,
+  type ObjectReference,
+  pathOf,
+  type Resource,
+  resourceTypes,
+} from './resources.ts';
 import { realScheduler, type Scheduler } from './scheduler.ts';
 
 export type Verb = 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
@@ -201,6 +207,26 @@ export class KubernetesClient {
     } catch (error) {
       if (!isNotFound(error)) throw error;
     }
+  }
+
+  /**
+   * Deletes a pod if its PodDisruptionBudget allows that. Otherwise rejects with a 429. Rejects with a 409
+   * `Conflict` if a precondition fails.
+   */
+  async evict(
+    { namespace, name }: ObjectReference,
+    {
+      uid,
+      resourceVersion,
+      ...deadline
+    }: Deadline & Pick<DeleteOptions, 'uid' | 'resourceVersion'>,
+  ): Promise<void> {
+    const body = {
+      ...{ kind: 'Eviction', apiVersion: 'policy/v1', metadata: { namespace, name } },
+      deleteOptions: { preconditions: { uid, resourceVersion } },
+    };
+    const path = pathOf(resourceTypes.Pod, { namespace, name, subresource: 'eviction' });
+    await this.#sendRequest('create', { method: 'POST', path, body }, deadline);
   }
 
   /** Opens the raw stream of a watch. Use `Informer` instead, which reconnects by itself. */

@@ -284,6 +284,11 @@ export const limits = {
   figuresTimeoutMs: 2_000,
   /** Older figures don't describe the present. Three collections may fail. */
   figuresFreshMs: 45_000,
+  /**
+   * After refused evictions for this time, the operator deletes the pod. Its caches would show the eviction of another pod
+   * much earlier, so the cause is a missing right or a foreign budget.
+   */
+  refusedEvictionMs: 20_000,
   /** Older figures can't accept a lower memory limit. This time covers the reconcile that has measured them. */
   budgetFiguresMs: 3_000,
   /** Time over which operations are averaged, before they move leaders. */

@@ -72,6 +72,8 @@ export interface ObjectApi {
     subresource?: 'status',
   ): Promise<KubernetesObject>;
   delete(resource: Resource, key: ObjectKey, deletion: Deletion): Promise<void>;
+  /** Deletes a pod within its disruption budget. Throws `TooManyRequests` if that is used up. */
+  evict(pod: ObjectKey, preconditions: Preconditions): Promise<void>;
 }
 
 /**

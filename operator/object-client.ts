@@ -31,6 +31,8 @@ export function createObjectApi(client: KubernetesClient): ObjectApi {
           ...(propagationPolicy && { propagationPolicy }),
         }),
       ),
+    evict: (pod, preconditions) =>
+      withApiErrors(() => client.evict(pod, { ...preconditions, timeoutMs })),
   };
 }
 

@@ -10,6 +10,7 @@ import { waitUntil } from '../cluster/run-command.ts';
 import { shardKeys } from '../history/keys.ts';
 import { respConnect } from '../history/resp-store.ts';
 import { ShardWriter } from '../soak/shard-writer.ts';
+import { auditPosition, writesSince } from '../support/audit.ts';
 import { demoObject, nodeHost, nodePods } from '../support/demo.ts';
 import { makeFaultCluster } from '../support/fault-clusters.ts';
 import { type FaultCluster, waitUntilInSync } from '../support/fault-scenario.ts';
@@ -82,10 +83,16 @@ describe('a cluster whose memory is full', function fullCluster() {
   it('keeps everything when its memory limit is raised, and accepts writes after that', async () => {
     const patch = JSON.stringify({ spec: { resources: { limits: { memory: '1Gi' } } } });
     const of = ['rdb', '-n', cluster.namespace, cluster.name];
+    const position = auditPosition();
     await kubectl('patch', ...of, '--type=merge', '--patch', patch);
     await waitUntil('all pods have the new limit', rolledMs, async () => {
       return (await memoryLimits()).every((limit) => limit === '1Gi');
     });
+    const evictions = writesSince(position).filter(({ object }) => object.endsWith('/eviction'));
+    expect(
+      evictions.map(({ code }) => code),
+      'answers to evictions',
+    ).to.include(201);
     await expectAllThere();
     await all((writer) => writer.probe(1_000));
     expect(faults).to.deep.equal([]);

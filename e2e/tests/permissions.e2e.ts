@@ -49,6 +49,7 @@ const operatorCan: readonly Question[] = [
   ['get list watch create update', 'poddisruptionbudgets.policy', everywhere],
   ['get list watch create update delete', 'networkpolicies.networking.k8s.io', everywhere],
   ['get list watch update delete', 'pods', everywhere],
+  ['create', 'pods/eviction', everywhere],
   ['create list', 'events.events.k8s.io', everywhere],
   ['get list watch', 'nodes', everywhere],
 ];

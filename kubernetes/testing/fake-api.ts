@@ -222,7 +222,9 @@ export class FakeApi implements AsyncDisposable {
   #apply(request: FakeRequest, fault: FakeFault): unknown {
     const { verb, resource, namespace, name, subresource, query, body } = request;
     if (verb === 'list') return this.#list(request, fault.staleChanges ?? 0);
-    if (verb === 'create') return this.objects.create(resource, namespace, body);
+    if (verb === 'create' && subresource !== 'eviction') {
+      return this.objects.create(resource, namespace, body);
+    }
     const object = this.objects.get(resource, namespace, name ?? '');
     if (object === undefined && verb === 'patch' && query.has('fieldManager')) {
       return this.objects.create(resource, namespace, body);
@@ -232,8 +234,10 @@ export class FakeApi implements AsyncDisposable {
     }
     if (verb === 'update') return this.objects.replace(resource, object, body, subresource);
     if (verb === 'patch') return this.objects.patch(resource, object, body, subresource);
-    if (verb === 'delete') {
-      const { preconditions, propagationPolicy } = body;
+    // This server has no disruption budgets. A test refuses an eviction with a fault.
+    if (verb === 'delete' || verb === 'create') {
+      const { preconditions, propagationPolicy } =
+        verb === 'delete' ? body : jsonOf(body['deleteOptions']);
       return this.objects.delete(resource, object, jsonOf(preconditions), propagationPolicy);
     }
     return object;

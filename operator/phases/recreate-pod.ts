@@ -2,9 +2,13 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
+import { limits } from '../limits.ts';
+import { ApiError, isApiError, type Preconditions } from '../object-api.ts';
 import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
-import type { Context } from '../reconcile-context.ts';
+import { planEvictions } from '../plan/evictions.ts';
+import { isReady } from '../plan/pod-health.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
 
 interface Recreation {
   readonly reason: 'ReplacingNode' | 'SpreadingNodes';
@@ -21,13 +25,57 @@ export function canRecreatePod(context: Context, ignoredNode?: string): boolean 
   );
 }
 
-/** Records the event, and deletes the pod unless it has changed. The caller decides whether its data must survive. */
-export async function recreatePod(context: Context, pod: Pod, event: Recreation): Promise<void> {
-  const { cluster, tools } = context;
+/**
+ * Records the event, and deletes the pod unless it has changed. The caller decides whether its data must survive.
+ * Returns false if the pod must wait for the disruption budget.
+ */
+export async function recreatePod(context: Context, pod: Pod, event: Recreation): Promise<boolean> {
+  const { cluster, tools, findings } = context;
   const { name, uid, resourceVersion } = pod.metadata;
-  if (uid === undefined || resourceVersion === undefined) return;
+  if (uid === undefined || resourceVersion === undefined) return true;
   await tools.events.record(cluster, { type: 'Normal', occasion: uid, ...event });
+  if (isReady(pod) && isBudgetOpen(context)) {
+    if (await tryEviction(context, pod, { uid, resourceVersion })) return true;
+    if (measureRefusalMs(context, event) < limits.refusedEvictionMs) {
+      requestRecheck(findings, limits.failoverSettledMs);
+      return false;
+    }
+  }
   await tryWrite(context, { kind: 'Pod', metadata: { name } }, () =>
     tools.api.delete(resourceTypes.Pod, keyOf(pod), { uid, resourceVersion }),
   );
+  return true;
+}
+
+/** Then a drain can evict another pod at this very moment, and only the API server can decide which one goes. */
+function isBudgetOpen(context: Context): boolean {
+  const { maxUnavailable, blockers } = planEvictions(context);
+  return maxUnavailable > 0 && blockers.length === 0;
+}
+
+/** Returns false if the API server refuses it. */
+async function tryEviction(
+  { tools }: Context,
+  pod: Pod,
+  preconditions: Preconditions,
+): Promise<boolean> {
+  // An eviction whose precondition fails still uses up the budget, for two minutes.
+  const current = await tools.api.get(resourceTypes.Pod, keyOf(pod));
+  if (current?.metadata.resourceVersion !== preconditions.resourceVersion) {
+    throw new ApiError('Conflict', `Pod ${pod.metadata.name} has changed`);
+  }
+  try {
+    await tools.api.evict(keyOf(pod), preconditions);
+    return true;
+  } catch (error) {
+    if (!isApiError(error) || isApiError(error, 'Conflict', 'NotFound')) throw error;
+    return false;
+  }
+}
+
+/** The time begins again when another pod goes or returns. */
+function measureRefusalMs({ cluster, observed, tools, nowMs }: Context, event: Recreation): number {
+  const ready = observed.nodes.map(({ pod }) => (isReady(pod) ? pod?.metadata.uid : ''));
+  const subject = `${cluster.metadata.uid}/refused eviction`;
+  return nowMs - tools.history.unchangedSinceMs(subject, `${event.message} ${ready}`, nowMs);
 }

@@ -28,7 +28,8 @@ export async function spreadPods(context: Context, view: View): Promise<void> {
   const { statefulSet } = findings;
   if (crowded === undefined) return forgetMovedPods(context);
   if (crowded.isBound || statefulSet === undefined || !isAtRest(context)) return;
-  const leftMs = readSpreadAttempts(statefulSet).lastMs + limits.podSpreadMs - nowMs;
+  const attempts = readSpreadAttempts(statefulSet);
+  const leftMs = attempts.lastMs + limits.podSpreadMs - nowMs;
   if (leftMs > 0) return requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
   if (await isBeingFilled(context, view)) return;
   if (!(await confirmSurvival(context, crowded.node.name))) return;
@@ -36,10 +37,11 @@ export async function spreadPods(context: Context, view: View): Promise<void> {
   const hosts = new Map(crowded.bound).set(name, pod?.spec?.nodeName ?? '');
   // Without this mark, a pod that returns to the same host would be recreated again and again.
   if (!(await writeAttempts(context, { lastMs: nowMs, hosts })) || pod === undefined) return;
-  await recreatePod(context, pod, {
+  const wasTried = await recreatePod(context, pod, {
     reason: 'SpreadingNodes',
     message: `Recreating pod ${name}, because ${crowded.from} has more pods of the cluster than ${crowded.to}`,
   });
+  if (!wasTried) await writeAttempts(context, attempts);
 }
 
 /** Their attempts have succeeded, so these pods can move again after the next drain. */

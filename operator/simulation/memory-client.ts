@@ -4,7 +4,12 @@
  */
 import { type DeleteOptions, KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { KubernetesError } from '@r-db/kubernetes/kubernetes-error.ts';
-import type { KubernetesObject, ObjectReference, Resource } from '@r-db/kubernetes/resources.ts';
+import {
+  type KubernetesObject,
+  type ObjectReference,
+  type Resource,
+  resourceTypes,
+} from '@r-db/kubernetes/resources.ts';
 import { type FakeObjects, FakeStatus, type Json } from '@r-db/kubernetes/testing/fake-objects.ts';
 import { matcherOf } from '@r-db/kubernetes/testing/selectors.ts';
 
@@ -89,6 +94,10 @@ export class MemoryClient extends KubernetesClient {
         propagationPolicy,
       ),
     );
+  }
+
+  override evict(reference: ObjectReference, options: DeleteOptions): Promise<void> {
+    return this.delete(resourceTypes.Pod, reference, options);
   }
 
   #find(resource: Resource, { namespace, name = '' }: ObjectReference) {

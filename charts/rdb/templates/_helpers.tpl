@@ -66,6 +66,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
   # update: labels and annotations. delete: replacement of a node.
   verbs: [get, list, watch, update, delete]
 - apiGroups: [""]
+  resources: [pods/eviction]
+  # The replacement of a node shares the disruption budget with drains.
+  verbs: [create]
+- apiGroups: [""]
   resources: [configmaps, serviceaccounts]
   verbs: [get, list, watch, create, update]
 - apiGroups: [""]

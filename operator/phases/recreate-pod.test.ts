@@ -1,0 +1,63 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import { limits } from '../limits.ts';
+import { World } from '../testing/world.ts';
+
+describe('a pod that the operator recreates', () => {
+  let world: World;
+  let deleted: string[];
+  beforeEach(async () => {
+    world = await World.start();
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    deleted = [];
+    world.api.objects.onChange(({ resource, before, after }) => {
+      if (resource === resourceTypes.Pod && !after && before) deleted.push(before.metadata.name);
+    });
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  const refuseEvictions = (code: number) =>
+    world.api.setFault(({ subresource }) => (subresource === 'eviction' ? { code } : undefined));
+
+  async function reconcileSeveralTimes(): Promise<void> {
+    for (let round = 0; round < 4; round++) {
+      await world.reconcile();
+      world.kubernetes.act();
+    }
+  }
+
+  const causes: Readonly<Record<string, () => Promise<void>>> = {
+    'a new template': async () => world.editSpec({ image: 'r-db:next' }),
+    'a crowded host': async () => {
+      world.kubernetes.cordonedHosts.add('host-2');
+      world.kubernetes.removePod('demo-2');
+      await world.settle();
+      world.kubernetes.cordonedHosts.clear();
+      deleted = [];
+    },
+  };
+  for (const [cause, begin] of Object.entries(causes)) {
+    it(`waits if a drain has just used the disruption budget: ${cause}`, async () => {
+      await begin();
+      refuseEvictions(429);
+      await reconcileSeveralTimes();
+      expect(deleted).to.deep.equal([]);
+      world.api.setFault(() => undefined);
+      await reconcileSeveralTimes();
+      expect(deleted).not.to.deep.equal([]);
+    });
+
+    for (const code of [403, 429, 500]) {
+      it(`is deleted if its eviction fails with ${code} for good: ${cause}`, async () => {
+        await begin();
+        refuseEvictions(code);
+        await reconcileSeveralTimes();
+        world.offsetMs += limits.refusedEvictionMs;
+        await reconcileSeveralTimes();
+        expect(deleted).to.have.length(1);
+      });
+    }
+  }
+});
