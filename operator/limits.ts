@@ -289,6 +289,8 @@ export const limits = {
    * much earlier, so the cause is a missing right or a foreign budget.
    */
   refusedEvictionMs: 20_000,
+  /** Pause after a refused eviction. Kubernetes usually needs much less to process a changed budget. */
+  evictionRetryMs: 2_000,
   /** Older figures can't accept a lower memory limit. This time covers the reconcile that has measured them. */
   budgetFiguresMs: 3_000,
   /** Time over which operations are averaged, before they move leaders. */

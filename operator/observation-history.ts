@@ -7,6 +7,7 @@ import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import { type Member, memberText } from '@r-db/proto/leases.ts';
 import { setBounded } from './bounded-map.ts';
 import type { Pod } from './kubernetes-objects.ts';
+import { limits } from './limits.ts';
 import { MoveProgress } from './move-progress.ts';
 import { OperationAverages } from './operation-averages.ts';
 import { addSample, type LoadHistory, type LoadSample } from './plan/load-history.ts';
@@ -22,6 +23,12 @@ export interface KnownShard {
   readonly splitEpoch?: number | undefined;
 }
 
+interface Refusals {
+  readonly state: string;
+  readonly lastMs: number;
+  readonly totalMs: number;
+}
+
 export class ObservationHistory {
   readonly moves = new MoveProgress();
   readonly operations = new OperationAverages();
@@ -33,6 +40,7 @@ export class ObservationHistory {
   readonly #claimedEnds = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
+  readonly #refusals = new Map<string, Refusals>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
   readonly #reportedGenerations = new Map<string, string>();
   readonly #grants = new Map<string, readonly Grant[]>();
@@ -176,6 +184,20 @@ export class ObservationHistory {
     const after = sample === undefined ? before : addSample(before, sample, keepMs);
     setBounded(this.#loads, clusterUid, after);
     return after;
+  }
+
+  /**
+   * Returns for how long evictions have been refused in this state. A long time without an attempt counts
+   * like one pause, because the budget can have been open in it.
+   */
+  recordRefusedEviction(clusterUid: string, state: string, nowMs: number): number {
+    const before = this.#refusals.get(clusterUid);
+    const totalMs =
+      before?.state === state
+        ? before.totalMs + Math.min(nowMs - before.lastMs, limits.evictionRetryMs)
+        : 0;
+    setBounded(this.#refusals, clusterUid, { state, lastMs: nowMs, totalMs });
+    return totalMs;
   }
 
   /** Returns when a fact was first noticed. Call `forgetFact` when it is no longer true. */

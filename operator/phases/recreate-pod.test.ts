@@ -28,6 +28,14 @@ describe('a pod that the operator recreates', () => {
     }
   }
 
+  async function retryFor(durationMs: number): Promise<void> {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += limits.evictionRetryMs) {
+      world.offsetMs += limits.evictionRetryMs;
+      await world.reconcile();
+      world.kubernetes.act();
+    }
+  }
+
   const causes: Readonly<Record<string, () => Promise<void>>> = {
     'a new template': async () => world.editSpec({ image: 'r-db:next' }),
     'a crowded host': async () => {
@@ -49,13 +57,24 @@ describe('a pod that the operator recreates', () => {
       expect(deleted).not.to.deep.equal([]);
     });
 
+    it(`is not deleted at the first refusal after a wait for copies: ${cause}`, async () => {
+      await begin();
+      refuseEvictions(429);
+      await reconcileSeveralTimes();
+      world.kubernetes.cutOffFollowers.add('demo-1');
+      world.kubernetes.act();
+      await retryFor(limits.refusedEvictionMs);
+      world.kubernetes.cutOffFollowers.clear();
+      await reconcileSeveralTimes();
+      expect(deleted).to.deep.equal([]);
+    });
+
     for (const code of [403, 429, 500]) {
       it(`is deleted if its eviction fails with ${code} for good: ${cause}`, async () => {
         await begin();
         refuseEvictions(code);
         await reconcileSeveralTimes();
-        world.offsetMs += limits.refusedEvictionMs;
-        await reconcileSeveralTimes();
+        await retryFor(limits.refusedEvictionMs);
         expect(deleted).to.have.length(1);
       });
     }

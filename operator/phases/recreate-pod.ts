@@ -37,7 +37,7 @@ export async function recreatePod(context: Context, pod: Pod, event: Recreation)
   if (isReady(pod) && isBudgetOpen(context)) {
     if (await tryEviction(context, pod, { uid, resourceVersion })) return true;
     if (measureRefusalMs(context, event) < limits.refusedEvictionMs) {
-      requestRecheck(findings, limits.failoverSettledMs);
+      requestRecheck(findings, limits.evictionRetryMs);
       return false;
     }
   }
@@ -76,6 +76,6 @@ async function tryEviction(
 /** The time begins again when another pod goes or returns. */
 function measureRefusalMs({ cluster, observed, tools, nowMs }: Context, event: Recreation): number {
   const ready = observed.nodes.map(({ pod }) => (isReady(pod) ? pod?.metadata.uid : ''));
-  const subject = `${cluster.metadata.uid}/refused eviction`;
-  return nowMs - tools.history.unchangedSinceMs(subject, `${event.message} ${ready}`, nowMs);
+  const state = `${event.message} ${ready}`;
+  return tools.history.recordRefusedEviction(cluster.metadata.uid, state, nowMs);
 }
