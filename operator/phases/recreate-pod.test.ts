@@ -2,6 +2,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
+import type { View } from '../object-api.ts';
 import { World } from '../testing/world.ts';
 
 describe('a pod that the operator recreates', () => {
@@ -67,6 +68,24 @@ describe('a pod that the operator recreates', () => {
       world.kubernetes.cutOffFollowers.clear();
       await reconcileSeveralTimes();
       expect(deleted).to.deep.equal([]);
+    });
+
+    it(`is not deleted if only the cache lacks the eviction of another pod: ${cause}`, async () => {
+      await begin();
+      refuseEvictions(429);
+      await reconcileSeveralTimes();
+      const pods = world.list(resourceTypes.Pod);
+      const view: View = {
+        ...world.view,
+        listOfCluster: async (resource, key) =>
+          resource === resourceTypes.Pod ? pods : world.view.listOfCluster(resource, key),
+      };
+      world.kubernetes.removePod('demo-1');
+      for (let round = 0; round < 15; round++) {
+        world.offsetMs += limits.evictionRetryMs;
+        await world.reconcile({ view });
+      }
+      expect(deleted).to.deep.equal(['demo-1']);
     });
 
     for (const code of [403, 429, 500]) {

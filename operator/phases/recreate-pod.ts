@@ -3,7 +3,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { tryWrite } from '../apply-object.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { ApiError, isApiError, type Preconditions } from '../object-api.ts';
+import { ApiError, eachBounded, isApiError, type Preconditions } from '../object-api.ts';
 import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { planEvictions } from '../plan/evictions.ts';
@@ -27,16 +27,18 @@ export function canRecreatePod(context: Context, ignoredNode?: string): boolean 
 
 /**
  * Records the event, and deletes the pod unless it has changed. The caller decides whether its data must survive.
- * Returns false if the pod must wait for the disruption budget.
+ * Returns false if the pod must wait for the disruption budget, or for another pod.
  */
 export async function recreatePod(context: Context, pod: Pod, event: Recreation): Promise<boolean> {
   const { cluster, tools, findings } = context;
   const { name, uid, resourceVersion } = pod.metadata;
   if (uid === undefined || resourceVersion === undefined) return true;
   await tools.events.record(cluster, { type: 'Normal', occasion: uid, ...event });
-  if (isReady(pod) && isBudgetOpen(context)) {
-    if (await tryEviction(context, pod, { uid, resourceVersion })) return true;
-    if (measureRefusalMs(context, event) < limits.refusedEvictionMs) {
+  if (isReady(pod)) {
+    const isOpen = isBudgetOpen(context);
+    if (isOpen && (await tryEviction(context, pod, { uid, resourceVersion }))) return true;
+    const mustRetry = isOpen && measureRefusalMs(context, event) < limits.refusedEvictionMs;
+    if (mustRetry || (await hasOtherPodGone(context, pod))) {
       requestRecheck(findings, limits.evictionRetryMs);
       return false;
     }
@@ -71,6 +73,19 @@ async function tryEviction(
     if (!isApiError(error) || isApiError(error, 'Conflict', 'NotFound')) throw error;
     return false;
   }
+}
+
+/** Asks the API server, because no budget checks a deletion, and the cache can lack an eviction. */
+async function hasOtherPodGone({ observed, tools }: Context, own: Pod): Promise<boolean> {
+  const others = observed.nodes.flatMap(({ pod }) =>
+    pod && isReady(pod) && pod.metadata.name !== own.metadata.name ? [pod] : [],
+  );
+  let hasGone = false;
+  await eachBounded(others, limits.requestsAtOnce, async (pod) => {
+    const current = (await tools.api.get(resourceTypes.Pod, keyOf(pod))) as Pod | undefined;
+    if (current?.metadata.uid !== pod.metadata.uid || !isReady(current)) hasGone = true;
+  });
+  return hasGone;
 }
 
 /** The time begins again when another pod goes or returns. */
