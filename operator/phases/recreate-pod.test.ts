@@ -54,7 +54,7 @@ describe('a pod that the operator recreates', () => {
       await reconcileSeveralTimes();
       expect(deleted).to.deep.equal([]);
       world.api.setFault(() => undefined);
-      await reconcileSeveralTimes();
+      await retryFor(limits.evictionRetryMs);
       expect(deleted).not.to.deep.equal([]);
     });
 
@@ -86,6 +86,16 @@ describe('a pod that the operator recreates', () => {
         await world.reconcile({ view });
       }
       expect(deleted).to.deep.equal(['demo-1']);
+    });
+
+    it(`causes no endless series of reconciles while it waits: ${cause}`, async () => {
+      await begin();
+      refuseEvictions(429);
+      // The reconciles of this test can take longer than the pause between two evictions.
+      const nowMs = world.nowMs();
+      world.nowMs = () => nowMs;
+      await world.settle();
+      expect(deleted).to.deep.equal([]);
     });
 
     for (const code of [403, 429, 500]) {

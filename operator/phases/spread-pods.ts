@@ -41,7 +41,10 @@ export async function spreadPods(context: Context, view: View): Promise<void> {
     reason: 'SpreadingNodes',
     message: `Recreating pod ${name}, because ${crowded.from} has more pods of the cluster than ${crowded.to}`,
   });
-  if (!wasTried) await writeAttempts(context, attempts);
+  if (wasTried) return;
+  // Each write of the mark causes a reconcile. So the next attempt must not be due at once.
+  const lastMs = nowMs - limits.podSpreadMs + limits.evictionRetryMs;
+  await writeAttempts(context, { ...attempts, lastMs });
 }
 
 /** Their attempts have succeeded, so these pods can move again after the next drain. */
