@@ -17,6 +17,7 @@ import { messageOf } from '../errors.ts';
 import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
+import { planEvictions } from '../plan/evictions.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 
@@ -31,6 +32,8 @@ export async function confirmSurvival(
 ): Promise<boolean> {
   const leases = await listLeases(context, 'Shard');
   const shards = leases.filter(({ name }) => !lostLeases.has(name)).map(parseShardLease);
+  // A drain can evict these pods at any moment, perhaps because this node has their data.
+  const { exempt = [] } = planEvictions(context);
   const others: (readonly Member[])[] = [];
   for (const shard of shards) {
     if (!shard.ok) return false;
@@ -39,7 +42,8 @@ export async function confirmSurvival(
     // A shard that no node has taken yet has no data.
     if (inSync.length > 0 && holders.includes(node)) {
       // The leader removes copies from nodes that are not assigned.
-      others.push(inSync.filter((one) => one.node !== node && assignment.includes(one.node)));
+      const staying = assignment.filter((one) => one !== node && !exempt.includes(one));
+      others.push(inSync.filter((one) => staying.includes(one.node)));
     }
   }
   const serving = others.length === 0 ? [] : await findServingMembers(context, others.flat());

@@ -94,6 +94,25 @@ describe('evictions with one copy', () => {
     });
   }
 
+  it('never take the target of a finished copy while a rollout takes its source', async () => {
+    const rebalance = { maxConcurrentMoves: 6 };
+    await using world = await startWorld({ from: 2, bytes: 100 }, { rebalance });
+    const isEnding = ({ metadata }: Pod) => metadata.deletionTimestamp !== undefined;
+    world.editSpec({ image });
+    // The first new pod gets all shards of the second one.
+    while (!listPods(world).some((pod) => isReady(pod) && containerImage(pod.spec) === image)) {
+      await runRound(world);
+    }
+    while (listHolders(world).length > 0) await runRound(world);
+    const target = listPods(world).find(({ spec }) => containerImage(spec) === image);
+    world.kubernetes.cordonedHosts.add(target?.spec?.nodeName ?? '');
+    await world.reconcile();
+    const going = [...listEvictable(world), ...listPods(world).filter(isEnding)];
+    expect(going.map(({ metadata }) => metadata.name)).to.have.length.below(2);
+    for (let round = 0; round < 30; round++) await runRound(world);
+    expect(listPods(world).map(({ spec }) => containerImage(spec))).to.deep.equal([image, image]);
+  });
+
   it('move no data to a pod that only an old cache shows as kept', async () => {
     await using world = await startWorld(toOne);
     world.editSpec({ nodes: 1 });
