@@ -1,5 +1,6 @@
 import type { V1PodDisruptionBudgetSpec } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { memberText } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
@@ -91,6 +92,23 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     dropMember(1, 'demo-2');
     await world.settle();
     expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
+  });
+
+  it('count no copy that its leader removes at the end of a move', async () => {
+    world.create({ nodes: 4, shards: 1, replicationFactor: 3 });
+    await world.settle();
+    const [assigned = []] = world.listInSync();
+    const old = world.list(Pod).find(({ metadata }) => !assigned.includes(metadata.name));
+    const member = world.kubernetes.lastMemberOf(old?.metadata.name ?? '');
+    world.edit(resourceTypes.Lease, 'demo-shard-0', ({ metadata, ...lease }) => {
+      const members = `${metadata.annotations?.['rdb.dev/in-sync']},${member && memberText(member)}`;
+      const annotations = { ...metadata.annotations, 'rdb.dev/in-sync': members };
+      return { ...lease, metadata: { ...metadata, annotations } };
+    });
+    world.kubernetes.removePod(assigned[1] ?? '');
+    await world.reconcile();
+    expect(world.listInSync()[0]).to.have.length(4);
+    expect(countAllowed()).to.equal(0);
   });
 
   it('follow the copies while another object fails', async () => {

@@ -144,12 +144,12 @@ function planEvictionsOfCopies(
   const needed = neededCopies(observed, minInSyncReplicas);
   const copies = copiesOf(observed);
   const tight = [...observed.shards].flatMap(([shard, { content }]) => {
-    const inSync = copies(shard).inSync.size;
     // If a Lease can't be parsed, it is unknown which nodes have the data.
     if (content === undefined) return [shard];
     // Even without a serving member, these replicas have the data.
     if (content.eligible !== undefined) return [shard];
-    return inSync > 0 && inSync <= needed ? [shard] : [];
+    const isServed = copies(shard).inSync.size > 0;
+    return isServed && countStayingCopies(observed, shard) <= needed ? [shard] : [];
   });
   if (away.length === 0) return planEvictionsOfReadyPods(observed, tight);
   if (tight.length > 0) {
@@ -166,7 +166,7 @@ function planEvictionsOfCopies(
 function planEvictionsOfReadyPods(observed: Observed, tight: readonly number[]): Evictions {
   const copies = copiesOf(observed);
   const { replicationFactor } = observed.cluster.spec;
-  const shards = tight.filter((shard) => copies(shard).inSync.size < replicationFactor);
+  const shards = tight.filter((shard) => countStayingCopies(observed, shard) < replicationFactor);
   const lagging = shards.flatMap((shard) => {
     const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
     return assignment.filter((node) => !copies(shard).inSync.has(node));
@@ -175,6 +175,13 @@ function planEvictionsOfReadyPods(observed: Observed, tight: readonly number[]):
   // The drain of a faulty host can be the repair.
   const exempt = blockers.filter((node) => !isCopyNeeded(observed, node));
   return { maxUnavailable: shards.length > 0 ? 0 : 1, blockers, shards, exempt };
+}
+
+/** The leader removes copies from nodes that are not assigned, as at the end of a move. */
+function countStayingCopies(observed: Observed, shard: number): number {
+  const { inSync } = copiesOf(observed)(shard);
+  const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
+  return assignment.filter((node) => inSync.has(node)).length;
 }
 
 /** True for a member of an in-sync set, and for an eligible replica of a shard that no member serves. */
