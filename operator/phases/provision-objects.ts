@@ -5,9 +5,15 @@
 import { type Resource, resourceTypes } from '@r-db/kubernetes/resources.ts';
 import type { NewLease } from '@r-db/leases/lease-store.ts';
 import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
-import { leaseLabels, nodeLeaseName, shardLeaseName } from '@r-db/proto/leases.ts';
+import { leaseLabels, nodeLeaseName, parseShardLease, shardLeaseName } from '@r-db/proto/leases.ts';
 import { shardsMax } from '@r-db/proto/limits.ts';
-import { applyObject, deleteOwnObject, limitRefusals, recordRefusal } from '../apply-object.ts';
+import {
+  applyObject,
+  deleteOwnObject,
+  isUpToDate,
+  limitRefusals,
+  recordRefusal,
+} from '../apply-object.ts';
 import { containsJson } from '../canonical-json.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
@@ -34,6 +40,7 @@ import { adoptVolumes } from './adopt-volumes.ts';
 import { applyStatefulSet, buildNextStatefulSet } from './apply-statefulset.ts';
 import { checkCertificates, checkKeptCertificates } from './check-certificates.ts';
 import { isSeedNeeded, templateOf } from './choose-pod-template.ts';
+import { listLeases } from './confirm-survival.ts';
 import { describeVolumes, readStoredCluster } from './describe-volumes.ts';
 import { ensureCertificates } from './ensure-certificates.ts';
 import { ensurePasswords } from './ensure-passwords.ts';
@@ -122,9 +129,27 @@ export async function ensureDisruptionBudget(
   view: View,
   pods?: number,
 ): Promise<void> {
-  const wanted = buildDisruptionBudget(context.cluster, planEvictions(context, pods));
+  const { cluster } = context;
+  const evictions = planEvictions(context, pods);
+  let wanted = buildDisruptionBudget(cluster, evictions);
   const known = await view.get(resourceTypes.PodDisruptionBudget, keyOf(wanted));
+  // An exemption lets a further pod go. The cache can still show a copy that a move has removed.
+  if (evictions.exempt?.length && known !== undefined && !isUpToDate(known, wanted)) {
+    wanted = buildDisruptionBudget(cluster, planEvictions(await reloadShards(context), pods));
+  }
   await applyObject(context, resourceTypes.PodDisruptionBudget, wanted, known);
+}
+
+/** Returns the context with the contents that the known shard Leases have at the API server. */
+async function reloadShards(context: Context): Promise<Context> {
+  const { observed } = context;
+  const leases = new Map((await listLeases(context, 'Shard')).map((one) => [one.name, one]));
+  const shards = [...observed.shards].map(([shard, cached]) => {
+    const lease = leases.get(cached.lease.name);
+    const parsed = lease && parseShardLease(lease);
+    return [shard, { ...cached, content: parsed?.ok ? parsed.content : undefined }] as const;
+  });
+  return { ...context, observed: { ...observed, shards: new Map(shards) } };
 }
 
 /** Creates the Services for clients outside of Kubernetes, and deletes those that are no longer wanted. */

@@ -111,6 +111,19 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     expect(countAllowed()).to.equal(0);
   });
 
+  it('count no copy that only an old cache shows', async () => {
+    world.create({ replicationFactor: 3, minInSyncReplicas: 1 });
+    await world.settle();
+    const leases = world.list(resourceTypes.Lease);
+    const listOfCluster: View['listOfCluster'] = async (resource, key) =>
+      resource === resourceTypes.Lease ? leases : world.view.listOfCluster(resource, key);
+    world.editSpec({ replicationFactor: 2 });
+    await world.settle();
+    world.kubernetes.removePod('demo-1');
+    await world.reconcile({ view: { ...world.view, listOfCluster } });
+    expect(countAllowed()).to.equal(0);
+  });
+
   it('follow the copies while another object fails', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();
