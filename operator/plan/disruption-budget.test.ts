@@ -61,6 +61,19 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     });
   }
 
+  it('stay at one if a pod of a scale-in gets ready before it ends', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    world.kubernetes.broken.add('demo-3');
+    world.editSpec({ nodes: 4 });
+    await world.settle();
+    world.editSpec({ nodes: 3 });
+    await world.reconcile();
+    const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+    world.edit(Pod, 'demo-3', (pod) => ({ ...pod, status }), 'status');
+    expect(countAllowed()).to.equal(1);
+  });
+
   it('stay at one if new pods get ready while no operator runs', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

@@ -15,7 +15,7 @@ import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
 import { holdsOnlyCopy } from './plan-replacement.ts';
-import { isReady } from './pod-health.ts';
+import { isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 import { findStalledNodes } from './stalled-nodes.ts';
@@ -41,11 +41,10 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   const { observed } = context;
   const expected = podNodes(observed, podsMax);
   const evictions = planEvictionsOfNodes(context, expected);
-  // Each ready pod that Kubernetes doesn't expect would allow one more eviction.
+  // Each ready pod that Kubernetes doesn't expect would allow one more eviction. Others can still get ready.
   const surplus = observed.nodes
-    .filter(
-      (node) => !expected.includes(node) && isReady(node.pod) && !isNodeNeeded(observed, node),
-    )
+    .filter(({ pod }) => pod !== undefined && !isTerminating(pod))
+    .filter((node) => !expected.includes(node) && !isNodeNeeded(observed, node))
     .map(({ name }) => name);
   return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
 }
