@@ -51,6 +51,8 @@ export async function replaceNextPod(context: Context): Promise<void> {
     findings.replacement.isOnlyStored === true &&
     context.figures?.nodes.get(name)?.isDiskFailing !== true;
   const mustSurvive = !accepted && !isStored && toMount === undefined;
+  // The pod can have the only copy of a shard without a Lease.
+  if (mustSurvive && isReady(pod) && observed.shards.size < observed.shardCount) return;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;
   await recreatePod(context, pod, {
     reason: 'ReplacingNode',

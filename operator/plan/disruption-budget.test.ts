@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { ApiError, type View } from '../object-api.ts';
 import { World } from '../testing/world.ts';
+import { containerImage } from './node-image.ts';
 import { isReady } from './pod-health.ts';
 
 const { Pod, PodDisruptionBudget, StatefulSet } = resourceTypes;
@@ -123,6 +124,29 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     expect(world.listInSync()[0]).to.have.length(4);
     expect(countAllowed()).to.equal(0);
   });
+
+  for (const replicationFactor of [1, 3]) {
+    for (const paused of [false, true]) {
+      it(`are none while shard Leases are missing (${replicationFactor} copies, paused: ${paused})`, async () => {
+        world.create({ replicationFactor });
+        await world.settle();
+        world.silent = true;
+        world.editSpec({ paused, image: 'r-db:next' });
+        for (const lease of world.list(resourceTypes.Lease)) {
+          if (!lease.metadata.name.includes('-shard-')) continue;
+          world.api.objects.delete(resourceTypes.Lease, lease as never);
+        }
+        world.kubernetes.cordonedHosts.add('host-1');
+        await world.settle();
+        expect(world.list(Pod).map(({ spec }) => containerImage(spec))).not.to.include('r-db:next');
+        expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
+        world.kubernetes.removePod('demo-2');
+        await world.reconcile();
+        expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
+        expect(world.condition('Evictable')?.status).to.equal('False');
+      });
+    }
+  }
 
   it('count no copy that only an old cache shows', async () => {
     world.create({ replicationFactor: 3, minInSyncReplicas: 1 });

@@ -5,7 +5,7 @@
  * With one copy of each shard, a pod may go when its data has moved to ready pods. That begins when
  * its host is cordoned, which `kubectl drain` does first.
  *
- * No pod may go while a node is cut off from the API server, because hand-overs need it.
+ * No pod may go while a node is cut off from the API server or a shard has no Lease, because hand-overs need both.
  */
 import { listHolders } from '@r-db/proto/leases.ts';
 import { type NewCondition, namesText, newCondition, rangesText } from '../condition-format.ts';
@@ -39,6 +39,8 @@ export interface Evictions {
 /** `podsMax`: the next size of the StatefulSet. The budget must be safe before and after that change. */
 export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   const { observed } = context;
+  const shards = findShardsWithoutLease(observed);
+  if (shards.length > 0) return { maxUnavailable: 0, blockers: [], shards };
   const expected = podNodes(observed, podsMax);
   const evictions = planEvictionsOfNodes(context, expected);
   // Each ready pod that Kubernetes doesn't expect would allow one more eviction. Others can still get ready.
@@ -47,6 +49,12 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
     .filter((node) => !expected.includes(node) && !isNodeNeeded(observed, node))
     .map(({ name }) => name);
   return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
+}
+
+/** Any ready pod can have their last copies. A new cluster has no such pod before its Leases exist. */
+function findShardsWithoutLease({ nodes, shards, shardCount }: Observed): number[] {
+  if (shards.size === shardCount || !nodes.some(({ pod }) => isReady(pod))) return [];
+  return Array.from({ length: shardCount }, (_, shard) => shard).filter((one) => !shards.has(one));
 }
 
 function planEvictionsOfNodes(context: Context, nodes: readonly ObservedNode[]): Evictions {
