@@ -291,7 +291,7 @@ export const limits = {
   refusedEvictionMs: 20_000,
   /** Pause after a refused eviction. Kubernetes usually needs much less to process a changed budget. */
   evictionRetryMs: 2_000,
-  /** Older figures can't accept a lower memory limit. This time covers the reconcile that has measured them. */
+  /** The operator accepts a lower memory limit only with newer figures. The next reconcile can still reuse them. */
   budgetFiguresMs: 3_000,
   /** Time over which operations are averaged, before they move leaders. */
   operationsAverageMs: 120_000,

@@ -26,7 +26,7 @@ export function canRecreatePod(context: Context, ignoredNode?: string): boolean 
 }
 
 /**
- * Records the event, and deletes the pod unless it has changed. The caller decides whether its data must survive.
+ * Records the event, and evicts or deletes the pod unless it has changed. The caller decides whether its data must survive.
  * Returns false if the pod must wait for the disruption budget, or for another pod.
  */
 export async function recreatePod(context: Context, pod: Pod, event: Recreation): Promise<boolean> {
@@ -37,7 +37,7 @@ export async function recreatePod(context: Context, pod: Pod, event: Recreation)
   if (isReady(pod)) {
     const isOpen = isBudgetOpen(context);
     if (isOpen && (await tryEviction(context, pod, { uid, resourceVersion }))) return true;
-    const mustRetry = isOpen && measureRefusalMs(context, event) < limits.refusedEvictionMs;
+    const mustRetry = isOpen && addRefusalMs(context, event) < limits.refusedEvictionMs;
     if (mustRetry || (await hasOtherPodGone(context, pod))) {
       requestRecheck(findings, limits.evictionRetryMs);
       return false;
@@ -49,13 +49,13 @@ export async function recreatePod(context: Context, pod: Pod, event: Recreation)
   return true;
 }
 
-/** Then a drain can evict another pod at this very moment, and only the API server can decide which one goes. */
+/** While the budget is open, a drain can evict another pod at any moment. Only the API server can decide which one goes. */
 function isBudgetOpen(context: Context): boolean {
   const { maxUnavailable, blockers } = planEvictions(context);
   return maxUnavailable > 0 && blockers.length === 0;
 }
 
-/** Returns false if the API server refuses it. */
+/** Returns false if the eviction is refused or fails. Throws ApiError if the pod has changed. */
 async function tryEviction(
   { tools }: Context,
   pod: Pod,
@@ -88,8 +88,8 @@ async function hasOtherPodGone({ observed, tools }: Context, own: Pod): Promise<
   return hasGone;
 }
 
-/** The time begins again when another pod goes or returns. */
-function measureRefusalMs({ cluster, observed, tools, nowMs }: Context, event: Recreation): number {
+/** Records a refusal, and returns the total time of refusals. It begins again when another pod goes or returns. */
+function addRefusalMs({ cluster, observed, tools, nowMs }: Context, event: Recreation): number {
   const ready = observed.nodes.map(({ pod }) => (isReady(pod) ? pod?.metadata.uid : ''));
   const state = `${event.message} ${ready}`;
   return tools.history.recordRefusedEviction(cluster.metadata.uid, state, nowMs);

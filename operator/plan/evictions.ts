@@ -43,7 +43,7 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   if (shards.length > 0) return { maxUnavailable: 0, blockers: [], shards };
   const expected = podNodes(observed, podsMax);
   const evictions = planEvictionsOfNodes(context, expected);
-  // Each ready pod that Kubernetes doesn't expect would allow one more eviction. Others can still get ready.
+  // Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready.
   const surplus = observed.nodes
     .filter(({ pod }) => pod !== undefined && !isTerminating(pod))
     .filter((node) => !expected.includes(node) && !isNodeNeeded(observed, node))
@@ -51,7 +51,7 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
 }
 
-/** Any ready pod can have their last copies. A new cluster has no such pod before its Leases exist. */
+/** Any ready pod can have the last copy of such a shard. A new cluster has no such pod before its Leases exist. */
 function findShardsWithoutLease({ nodes, shards, shardCount }: Observed): number[] {
   if (shards.size === shardCount || !nodes.some(({ pod }) => isReady(pod))) return [];
   return Array.from({ length: shardCount }, (_, shard) => shard).filter((one) => !shards.has(one));
