@@ -164,7 +164,8 @@ export const reasons = {
     },
     AwaitingNodes: {
       status: false,
-      meaning: 'Some nodes are not ready or not in sync, so shards can not spare another copy.',
+      meaning:
+        'Some nodes are not ready or not in sync, so shards can not spare another copy. Or shards have no Lease.',
       action: nothing,
     },
     NodesAway: {

@@ -4,7 +4,14 @@ import { after, afterEach, before, describe, it } from 'mocha';
 import { waitUntil } from '../cluster/run-command.ts';
 import { patchSpec, waitForCondition } from '../support/cluster-object.ts';
 import { makeCluster, nodePods, waitUntilStable } from '../support/demo.ts';
-import { deleteNamespace, getItems, getJson, kubectl, makeNamespace } from '../support/kubectl.ts';
+import {
+  deleteNamespace,
+  getItems,
+  getJson,
+  kubectl,
+  makeNamespace,
+  tryKubectl,
+} from '../support/kubectl.ts';
 import { requireOperator, scaleOperator } from '../support/operator.ts';
 import { expectSampleKeys, writeSampleKeys } from '../support/sample-keys.ts';
 import { saveLeases } from '../support/saved-leases.ts';
@@ -70,6 +77,38 @@ describe('an operator that has missed changes', function missedChanges() {
     expect(await listRanges()).to.deep.equal(ranges);
     await expectSampleKeys(split, 'after the splits');
     await writeSampleKeys(split, 'after the repair');
+  });
+
+  it('finds a copy of each shard after drains without shard Leases', async () => {
+    const selector = `rdb.dev/cluster=${split.name},rdb.dev/kind=Shard`;
+    await waitUntilStable(split, againSeconds);
+    await writeSampleKeys(split, 'before the drains');
+    const [first, second] = await nodePods(namespace, split.name);
+    const host = second?.spec.nodeName ?? '';
+
+    await scaleOperator(0);
+    await kubectl('delete', 'lease', '-l', selector, ...inNamespace);
+    await kubectl('delete', 'pod', `${first?.metadata.name}`, ...inNamespace);
+    await waitUntil('the new node waits for the Leases', againMs, async () => {
+      const [pod] = await nodePods(namespace, split.name);
+      const answer = await fetch(`http://${pod?.status.podIP}:9121/readyz`).catch(() => undefined);
+      return (await answer?.text())?.startsWith('no Lease') ?? false;
+    });
+    const refused = await tryKubectl([
+      ...['drain', host, '--delete-emptydir-data', '--timeout=10s'],
+      `--pod-selector=statefulset.kubernetes.io/pod-name=${second?.metadata.name}`,
+    ]).finally(() => kubectl('uncordon', host));
+    expect(refused.stderr).to.match(/disruption budget/);
+    await scaleOperator(1);
+    await kubectl(
+      'wait',
+      '--for=condition=Ready',
+      `pod/${first?.metadata.name}`,
+      '--timeout=2m',
+      ...inNamespace,
+    );
+    await waitUntilStable(split, againSeconds);
+    await expectSampleKeys(split, 'before the drains');
   });
 
   it('wakes a cluster whose pods have ended without it', async () => {

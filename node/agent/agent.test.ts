@@ -198,6 +198,39 @@ describe('agent', () => {
     expect(node.agent.readiness().ready).to.equal(true);
   });
 
+  it('is not ready while a shard has no Lease, and then waits for its copy', async () => {
+    const operator = server.client('operator');
+    await makeLeases(operator, { ...shape(2), replicationFactor: 2, leader: 1 });
+    const deleted = Array.from({ length: shardCount }).flatMap(
+      (_, shard) => server.objects.get(`demo-shard-${shard}`) ?? [],
+    );
+    for (const { name, uid } of deleted) await operator.delete(name, uid);
+    const node = start(identityOf(0));
+    await Promise.all([node.log.has('node Lease taken'), node.topology(() => true)]);
+    expect(node.agent.readiness().reasons).to.deep.equal([
+      'no Lease until the operator creates it: 6 shards (0, 1, 2, 3, 4, ...)',
+    ]);
+    const ownerReferences = [{ kind: 'RDbCluster', name: 'demo', uid: testClusterId }];
+    for (const lease of deleted) await operator.create({ ...lease, ownerReferences });
+    await node.topology(({ shards }) => shards.every(({ assigned }) => assigned.length > 0));
+    expect(node.agent.readiness().reasons).to.deep.equal([
+      'no leader yet: 6 shards (0, 1, 2, 3, 4, ...)',
+    ]);
+  });
+
+  it('is not ready while a shard that was split off has no Lease', async () => {
+    await make(2);
+    const parent = server.objects.get('demo-shard-5');
+    if (parent === undefined) throw new Error('unreachable');
+    const annotations = { 'rdb.dev/last-slot': '14999' };
+    await server.client('operator').update(parent, { annotations });
+    const node = start(identityOf(0));
+    await node.topology(({ shards }) => shards.slice(0, 3).every(({ leader }) => leader));
+    expect(node.agent.readiness().reasons).to.deep.equal([
+      'no Lease until the operator creates it: 1 shards (at slot 15000)',
+    ]);
+  });
+
   it('is not ready before its volume is open, even without shards', async () => {
     await make(shardCount + 1);
     const locking = Promise.withResolvers<void>();

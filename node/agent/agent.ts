@@ -31,6 +31,7 @@ import { EventCounters, type EventStatistics, logEvent } from './event-counters.
 import { IsolationWatch } from './isolation-watch.ts';
 import { KnownNodes } from './known-nodes.ts';
 import { limits } from './limits.ts';
+import { findMissingLeases } from './missing-leases.ts';
 import { NodeLease, type NodeLeaseState } from './node-lease.ts';
 import { PacedTask } from './paced-task.ts';
 import type { Readiness } from './readiness.ts';
@@ -102,8 +103,9 @@ export class Agent implements AsyncDisposable {
   #isOpeningVolume: boolean;
   #lastQuestion = 0;
   #ended: readonly string[] | undefined;
-  /** Shards assigned to this node when it started. */
-  #assigned: readonly number[] | undefined;
+  /** Shards assigned to this node when it first knew the Leases of all shards. */
+  #assigned: readonly number[] = [];
+  #missingLeases: readonly string[] = [];
   #topology: Topology | undefined;
   /** The topology without its version, as JSON. */
   #topologyText: string | undefined;
@@ -170,9 +172,7 @@ export class Agent implements AsyncDisposable {
     );
     void this.#watch.ready.then(() => {
       this.#watchReady = true;
-      this.#assigned = [...this.#leases]
-        .filter(([, { assignment }]) => assignment.includes(identity.node))
-        .map(([shard]) => shard);
+      this.#recordAssignedShards();
       this.#scheduleTopology();
     });
     this.#nodes.start();
@@ -210,19 +210,19 @@ export class Agent implements AsyncDisposable {
   }
 
   readiness(): Readiness {
-    const { identity, minInSyncReplicas, scheduler } = this.#options;
+    const { identity, minInSyncReplicas, scheduler, hasVolume = false } = this.#options;
     const present = {
       stopping: this.#stopping,
       isolation: this.#isolation.problem,
       nodeLease: this.#nodeLease.state,
       watchReady: this.#watchReady,
+      missingLeases: this.#missingLeases,
+      hasVolume,
       isOpeningVolume: this.#isOpeningVolume,
       self: identity,
       minInSyncReplicas: minInSyncReplicas(),
       ended: new Set(this.#ended),
-      assigned: new Map(
-        (this.#assigned ?? []).map((shard) => [shard, this.#leases.get(shard)] as const),
-      ),
+      assigned: new Map(this.#assigned.map((shard) => [shard, this.#leases.get(shard)] as const)),
     };
     return this.#readiness.judgeReadiness(present, scheduler.nowMs());
   }
@@ -389,8 +389,17 @@ export class Agent implements AsyncDisposable {
     if (this.#watchReady) this.#topologyUpdate.request();
   }
 
+  #recordAssignedShards(): void {
+    const { identity, shards } = this.#options;
+    this.#missingLeases = findMissingLeases(shards, this.#leases);
+    this.#assigned = [...this.#leases]
+      .filter(([, { assignment }]) => assignment.includes(identity.node))
+      .map(([shard]) => shard);
+  }
+
   #updateTopology(): void {
     const { identity, shards } = this.#options;
+    if (this.#missingLeases.length > 0) this.#recordAssignedShards();
     const named = [...this.#leases.values()].flatMap((lease) => [
       ...lease.assignment,
       ...listHolders(lease).map(({ node }) => node),

@@ -120,6 +120,8 @@ describe('readiness', () => {
     isolation: undefined,
     nodeLease: { kind: 'held' },
     watchReady: true,
+    missingLeases: [],
+    hasVolume: false,
     isOpeningVolume: false,
     self: member('demo-0'),
     minInSyncReplicas: 1,
@@ -204,6 +206,15 @@ describe('readiness', () => {
       expect(isReady(endMs, [served, served])).to.equal(true);
       expect(isReady(endMs, [served, behind])).to.equal(true);
     });
+  });
+
+  it('begins beside a shard without a Lease only if volumes keep the data', () => {
+    for (const hasVolume of [false, true]) {
+      const history = new ReadinessHistory();
+      const input = { ...ready, hasVolume, missingLeases: ['3'] };
+      expect(history.judgeReadiness(input, 0).ready).to.equal(false);
+      expect(history.judgeReadiness(input, limits.recoveryWaitMs).ready).to.equal(hasVolume);
+    }
   });
 
   it('explains what the node waits for', () => {

@@ -34,7 +34,9 @@ function servesAllOthers(input: ReadinessInput): boolean {
   const { assigned, self } = input;
   const others = [...assigned].filter(([, lease]) => lease && !needsOtherNodes(lease, self));
   const isServing = others.some(([, lease]) => lease?.inSync.some((one) => sameMember(one, self)));
-  return isServing && readinessOf({ ...input, assigned: new Map(others) }).ready;
+  // Without volumes, the eviction of the next pod could take the last copy of a shard that has no Lease.
+  const missingLeases = input.hasVolume ? [] : input.missingLeases;
+  return isServing && readinessOf({ ...input, missingLeases, assigned: new Map(others) }).ready;
 }
 
 /** Whether the shard has no living leader, and this node can't change that. */

@@ -17,6 +17,9 @@ export interface ReadinessInput {
   readonly isolation: string | undefined;
   readonly nodeLease: NodeLeaseState;
   readonly watchReady: boolean;
+  /** Shards whose Leases this process has never seen, from `findMissingLeases`. */
+  readonly missingLeases: readonly string[];
+  readonly hasVolume: boolean;
   /** The node has a volume, and can still refuse it. */
   readonly isOpeningVolume: boolean;
   readonly self: Member;
@@ -45,16 +48,18 @@ function reasonsOf(input: ReadinessInput): string[] {
   if (nodeLease.kind === 'superseded') return [`incarnation ${nodeLease.by} has the node's Lease`];
   if (!input.watchReady) return ['the shard Leases were not listed yet'];
   if (input.isOpeningVolume) return ['the volume is not open yet'];
+  // The node may have to copy these shards. If it were ready without them, a drain could evict their last copy.
+  if (input.missingLeases.length > 0) {
+    return [describeShards('no Lease until the operator creates it', input.missingLeases)];
+  }
   const lacking = new Map<Lack, number[]>(lacks.map((lack) => [lack, []]));
   for (const [shard, lease] of input.assigned) {
     const lack = lackOf(lease, input);
     if (lack !== undefined) lacking.get(lack)?.push(shard);
   }
-  return [...lacking].flatMap(([lack, shards]) => {
-    if (shards.length === 0) return [];
-    const shown = shards.slice(0, 5).join(', ');
-    return [`${lack}: ${shards.length} shards (${shown}${more(shards.length)})`];
-  });
+  return [...lacking].flatMap(([lack, shards]) =>
+    shards.length === 0 ? [] : [describeShards(lack, shards)],
+  );
 }
 
 const lacks = ['no leader yet', 'not in sync', 'too few replicas in sync for writes'] as const;
@@ -79,4 +84,7 @@ function lackOf(content: ShardLeaseContent | undefined, input: ReadinessInput): 
   return inSync.length < needed ? 'too few replicas in sync for writes' : undefined;
 }
 
-const more = (count: number): string => (count > 5 ? ', ...' : '');
+function describeShards(problem: string, shards: readonly (number | string)[]): string {
+  const more = shards.length > 5 ? ', ...' : '';
+  return `${problem}: ${shards.length} shards (${shards.slice(0, 5).join(', ')}${more})`;
+}

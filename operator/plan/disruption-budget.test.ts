@@ -144,6 +144,7 @@ describe('the evictions that Kubernetes computes from the budget', () => {
         await world.reconcile();
         expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
         expect(world.condition('Evictable')?.status).to.equal('False');
+        expect(world.condition('Evictable')?.message).to.match(/^Shards 0-\d+ have no Lease/);
       });
     }
   }

@@ -243,9 +243,11 @@ export function judgeEvictable(context: Context): NewCondition {
   const leftMs = sinceMs + limits.unhealthyAfterMs - nowMs;
   const arePodsReady = podNodes(context.observed).every(({ pod }) => isReady(pod));
   const text =
-    `Not ${arePodsReady ? 'in sync' : 'ready'}: ${blockers.length > 0 ? namesText(blockers) : 'new copies'}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
-    `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})` +
-    (exempt.length > 0 ? `. Only ${namesText(exempt)} can be evicted meanwhile` : '');
+    findShardsWithoutLease(context.observed).length > 0
+      ? `Shards ${rangesText(shards)} have no Lease. Until they do, Kubernetes evicts no ready pod and kubectl drain waits. See the condition Degraded`
+      : `Not ${arePodsReady ? 'in sync' : 'ready'}: ${blockers.length > 0 ? namesText(blockers) : 'new copies'}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
+        `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})` +
+        (exempt.length > 0 ? `. Only ${namesText(exempt)} can be evicted meanwhile` : '');
   if (leftMs <= 0) return newCondition('Evictable', 'NodesAway', text);
   requestRecheck(findings, leftMs);
   return newCondition('Evictable', 'AwaitingNodes', text);

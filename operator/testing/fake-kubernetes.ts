@@ -252,7 +252,8 @@ export class FakeKubernetes {
     }
     const containers = pod.spec?.['containers'] as readonly { image: string }[];
     const hasImage = !containers.some(({ image }) => this.brokenImages.has(image));
-    const ready = hasImage && !this.broken.has(name) && !this.unresolved.has(name);
+    const isHealthy = hasImage && !this.broken.has(name) && !this.unresolved.has(name);
+    const ready = this.#nodes.probeNode(pod, isHealthy);
     const running = pod.status?.['phase'] === 'Running';
     if (running && isReady(pod) === ready) return;
     const time = new Date(this.#nowMs()).toISOString();

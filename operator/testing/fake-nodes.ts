@@ -10,6 +10,7 @@ import {
   type NodeLeaseContent,
   type ShardLeaseContent,
   sameMember,
+  shardLeaseName,
   shardOfLeaseName,
 } from '@r-db/proto/leases.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
@@ -48,6 +49,10 @@ export class FakeNodes {
   #incarnations = 0;
   /** The UID of the pod in which an incarnation began. */
   readonly #podOf = new Map<string, string | undefined>();
+  /** The UIDs of the pods whose nodes have seen the Leases of all shards. */
+  readonly #informedPods = new Set<string | undefined>();
+  /** The UIDs of the pods that only lack shard Leases to get ready. */
+  readonly #waitingPods = new Set<string | undefined>();
 
   constructor({ objects, conditions, nowMs }: FakeNodesOptions) {
     this.#objects = objects;
@@ -70,6 +75,31 @@ export class FakeNodes {
     for (const lease of this.#objects.list(resourceTypes.Lease)) {
       this.#shard(lease, cluster, member);
     }
+  }
+
+  /** Returns true if the pod is ready. A healthy node runs even while it waits for shard Leases. */
+  probeNode(pod: KubernetesObject, isHealthy: boolean): boolean {
+    const isWaiting = isHealthy && !this.#hasSeenShardLeases(pod);
+    if (isWaiting) this.#waitingPods.add(pod.metadata.uid);
+    else this.#waitingPods.delete(pod.metadata.uid);
+    return isHealthy && !isWaiting;
+  }
+
+  /** With a volume, the Lease of one shard is enough. */
+  #hasSeenShardLeases(pod: KubernetesObject): boolean {
+    if (this.#informedPods.has(pod.metadata.uid)) return true;
+    const cluster = clusterOf(pod);
+    const shards = Number(
+      this.#objects.get(resourceTypes.RDbCluster, cluster)?.spec?.['shards'] ?? 0,
+    );
+    const exists = Array.from(
+      { length: shards },
+      (_, shard) =>
+        this.#objects.get(resourceTypes.Lease, shardLeaseName(cluster, shard)) !== undefined,
+    );
+    if (exists.includes(false)) return usesVolume(pod.spec) && exists.includes(true);
+    this.#informedPods.add(pod.metadata.uid);
+    return true;
   }
 
   registerNode(pod: KubernetesObject): void {
@@ -261,7 +291,8 @@ export class FakeNodes {
   }
 
   #runsNode(pod: KubernetesObject): boolean {
-    return isReady(pod) || this.#conditions.unresolved.has(pod.metadata.name);
+    const { name, uid } = pod.metadata;
+    return isReady(pod) || this.#waitingPods.has(uid) || this.#conditions.unresolved.has(name);
   }
 
   #write(
