@@ -24,6 +24,7 @@ import { isNewCluster } from '../plan/current-assignments.ts';
 import { planEvictions } from '../plan/evictions.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { planUsers } from '../plan/plan-users.ts';
+import { copiesOf } from '../plan/serving-copies.ts';
 import { planSettings, rolloutOf } from '../plan/shared-settings.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { type Context, isBlocked } from '../reconcile-context.ts';
@@ -48,6 +49,7 @@ import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { manageVolumes } from './manage-volumes.ts';
 import { markClaims } from './mark-claims.ts';
 import { countPods, deleteNodeLeases } from './release-nodes.ts';
+import { reloadNodes } from './reload-loss.ts';
 
 export async function provisionObjects(context: Context, view: View): Promise<void> {
   const { cluster, findings, observed, resolved } = context;
@@ -135,13 +137,16 @@ export async function ensureDisruptionBudget(
   const known = await view.get(resourceTypes.PodDisruptionBudget, keyOf(wanted));
   // An exemption lets a further pod go. The cache can still show a copy that a move has removed.
   if (evictions.exempt?.length && known !== undefined && !isUpToDate(known, wanted)) {
-    wanted = buildDisruptionBudget(cluster, planEvictions(await reloadShards(context), pods));
+    wanted = buildDisruptionBudget(cluster, planEvictions(await reloadCopies(context), pods));
   }
   await applyObject(context, resourceTypes.PodDisruptionBudget, wanted, known);
 }
 
-/** Returns the context with the contents that the known shard Leases have at the API server. */
-async function reloadShards(context: Context): Promise<Context> {
+/**
+ * Returns the context with the contents that the known shard Leases have at the API server. A shard without a serving
+ * copy blocks no eviction, so this also reads the nodes of its members again.
+ */
+async function reloadCopies(context: Context): Promise<Context> {
   const { observed } = context;
   const leases = new Map((await listLeases(context, 'Shard')).map((one) => [one.name, one]));
   const shards = [...observed.shards].map(([shard, cached]) => {
@@ -149,7 +154,12 @@ async function reloadShards(context: Context): Promise<Context> {
     const parsed = lease && parseShardLease(lease);
     return [shard, { ...cached, content: parsed?.ok ? parsed.content : undefined }] as const;
   });
-  return { ...context, observed: { ...observed, shards: new Map(shards) } };
+  const current = { ...context, observed: { ...observed, shards: new Map(shards) } };
+  const copies = copiesOf(current.observed);
+  const doubted = shards.flatMap(([shard, { content }]) =>
+    copies(shard).inSync.size === 0 ? (content?.inSync ?? []) : [],
+  );
+  return { ...context, observed: await reloadNodes(current, doubted) };
 }
 
 /** Creates the Services for clients outside of Kubernetes, and deletes those that are no longer wanted. */

@@ -8,6 +8,7 @@ import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
 import {
   formatShardLease,
   listHolders,
+  type Member,
   nodeLeaseName,
   parseNodeLease,
   parseShardLease,
@@ -40,10 +41,7 @@ export async function reloadLoss(
   const parsed = lease && parseShardLease(lease);
   if (lease === undefined || !parsed?.ok) return undefined;
   const { content } = parsed;
-  let fresh = observed;
-  for (const node of new Set(listHolders(content).map((member) => member.node))) {
-    fresh = await reloadNode(context, store, { observed: fresh, node });
-  }
+  const fresh = await reloadNodes(context, listHolders(content));
   const time = { history: tools.history, nowMs: tools.nowMs() };
   const loss = lossOf(content, fresh, time);
   return loss && { lease, content, loss: { ...loss, shard }, observed: fresh };
@@ -69,30 +67,27 @@ export async function writeShard(
   return false;
 }
 
-/** Returns the observed state, with fresh data of one node from the API server. */
-async function reloadNode(
-  context: Context,
-  store: LeaseAdmin,
-  { observed, node }: { readonly observed: Observed; readonly node: string },
-): Promise<Observed> {
-  const { cluster, tools } = context;
-  const old = observed.nodes.find(({ name }) => name === node);
-  if (old === undefined) return observed;
+/** Returns the observed state, with the Leases and pods that the nodes of these members have at the API server. */
+export async function reloadNodes(context: Context, members: readonly Member[]): Promise<Observed> {
+  const { observed } = context;
+  const names = new Set(members.map(({ node }) => node));
+  const nodes: ObservedNode[] = [];
+  for (const old of observed.nodes) {
+    nodes.push(names.has(old.name) ? await reloadNode(context, old) : old);
+  }
+  return { ...observed, nodes };
+}
+
+async function reloadNode({ cluster, tools }: Context, old: ObservedNode): Promise<ObservedNode> {
   const { namespace, name } = cluster.metadata;
-  const lease = await readLease(store, nodeLeaseName(name, old.ordinal));
-  const parsed = lease === undefined ? undefined : parseNodeLease(lease);
-  const pod = (await tools.api.get(resourceTypes.Pod, { namespace, name: node })) as
-    | Pod
-    | undefined;
-  const fresh: ObservedNode = {
+  const lease = await readLease(tools.leases(namespace), nodeLeaseName(name, old.ordinal));
+  const parsed = lease && parseNodeLease(lease);
+  const pod = await tools.api.get(resourceTypes.Pod, { namespace, name: old.name });
+  return {
     ...old,
-    pod,
-    lease:
-      lease === undefined
-        ? undefined
-        : { lease, content: parsed?.ok === true ? parsed.content : undefined },
+    pod: pod as Pod | undefined,
+    lease: lease && { lease, content: parsed?.ok ? parsed.content : undefined },
   };
-  return { ...observed, nodes: observed.nodes.map((other) => (other === old ? fresh : other)) };
 }
 
 export async function readLease(store: LeaseAdmin, name: string) {

@@ -1,15 +1,14 @@
-import type { V1PodDisruptionBudgetSpec } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { memberText } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { ApiError, type View } from '../object-api.ts';
+import { FakeBudget } from '../testing/fake-budget.ts';
 import { World } from '../testing/world.ts';
 import { containerImage } from './node-image.ts';
-import { isReady } from './pod-health.ts';
 
-const { Pod, PodDisruptionBudget, StatefulSet } = resourceTypes;
+const { Pod } = resourceTypes;
 
 describe('the evictions that Kubernetes computes from the budget', () => {
   let world: World;
@@ -18,18 +17,8 @@ describe('the evictions that Kubernetes computes from the budget', () => {
   });
   afterEach(() => world[Symbol.asyncDispose]());
 
-  const readBudget = () => world.get(PodDisruptionBudget, 'demo').spec as V1PodDisruptionBudgetSpec;
-  const listExempt = () => readBudget().selector?.matchExpressions?.[0]?.values ?? [];
-
-  /** The disruption controller expects as many pods as the StatefulSet wants, not as many as exist. */
-  function countAllowed(): number {
-    const selected = world
-      .list(Pod)
-      .filter(({ metadata }) => !listExempt().includes(metadata.name));
-    const replicas = Number(world.get(StatefulSet, 'demo').spec?.['replicas']);
-    const needed = Math.max(0, replicas - Number(readBudget().maxUnavailable));
-    return Math.max(0, selected.filter(isReady).length - needed);
-  }
+  const listExempt = () => new FakeBudget(world.api).listExempt();
+  const countAllowed = () => new FakeBudget(world.api).countAllowed();
 
   it('stay at one while the pods of a scale-in end, and stop if a copy is out of sync', async () => {
     world.kubernetes.graceMs = 3_600_000;
@@ -160,6 +149,19 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     world.kubernetes.removePod('demo-1');
     await world.reconcile({ view: { ...world.view, listOfCluster } });
     expect(countAllowed()).to.equal(0);
+  });
+
+  it('protect a copy whose process an old cache does not know', async () => {
+    world.create({ nodes: 2, replicationFactor: 2 });
+    await world.settle();
+    const leases = world.list(resourceTypes.Lease);
+    const listOfCluster: View['listOfCluster'] = async (resource, key) =>
+      resource === resourceTypes.Lease ? leases : world.view.listOfCluster(resource, key);
+    world.kubernetes.removePod('demo-0');
+    await world.settle();
+    world.kubernetes.removePod('demo-1');
+    await world.reconcile({ view: { ...world.view, listOfCluster } }).catch(() => {});
+    expect([countAllowed(), listExempt()]).to.deep.equal([0, []]);
   });
 
   it('follow the copies while another object fails', async () => {
