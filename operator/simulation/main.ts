@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
 import type { SimulatedRun } from './faulty-operator.ts';
+import { simulateDrains } from './simulate-drains.ts';
 import { simulateOperator } from './simulate-operator.ts';
 import { simulateOutages } from './simulate-outages.ts';
 import { simulateVolumes } from './simulate-volumes.ts';
@@ -14,9 +15,18 @@ const { values } = parseArgs({
     pauses: { type: 'boolean', default: false },
     volumes: { type: 'boolean', default: false },
     outages: { type: 'boolean', default: false },
+    drains: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
     break: { type: 'string' },
   },
 });
+if (values.help) {
+  console.log(
+    'Usage: npm run simulate:operator -- [--seeds N] [--from SEED] [--trace]\n' +
+      '  [--pauses | --volumes | --outages | --drains | --break MISTAKE]\ndocs/simulation.md describes them.',
+  );
+  process.exit(0);
+}
 const [seeds, from] = [Number(values.seeds), Number(values.from)];
 if (!Number.isSafeInteger(seeds) || !Number.isSafeInteger(from) || seeds < 1) {
   console.error('--seeds must be a whole number of at least 1, --from one of at least 0');
@@ -40,6 +50,7 @@ console.log(`${seeds} seeds, ${failed} with a violation`);
 process.exitCode = failed === 0 ? 0 : 1;
 
 function simulateSeed(seed: number): Promise<SimulatedRun> {
+  if (values.drains) return simulateDrains(seed);
   if (values.outages) return simulateOutages(seed);
   if (values.volumes) return simulateVolumes(seed);
   return simulateOperator(seed, { broken, pauses: values.pauses });

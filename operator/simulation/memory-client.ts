@@ -12,6 +12,7 @@ import {
 } from '@r-db/kubernetes/resources.ts';
 import { type FakeObjects, FakeStatus, type Json } from '@r-db/kubernetes/testing/fake-objects.ts';
 import { matcherOf } from '@r-db/kubernetes/testing/selectors.ts';
+import { FakeBudget } from '../testing/fake-budget.ts';
 
 /**
  * - `rejected`: the server is busy, and the write has no effect.
@@ -97,7 +98,12 @@ export class MemoryClient extends KubernetesClient {
   }
 
   override evict(reference: ObjectReference, options: DeleteOptions): Promise<void> {
-    return this.delete(resourceTypes.Pod, reference, options);
+    if (new FakeBudget(this.#options).allowsEviction(reference.name ?? '')) {
+      return this.delete(resourceTypes.Pod, reference, options);
+    }
+    return this.#write(() => {
+      throw new FakeStatus(429, 'TooManyRequests', 'the disruption budget allows no eviction');
+    });
   }
 
   #find(resource: Resource, { namespace, name = '' }: ObjectReference) {

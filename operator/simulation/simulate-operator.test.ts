@@ -2,6 +2,7 @@ import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
+import { simulateDrains } from './simulate-drains.ts';
 import { simulateOperator } from './simulate-operator.ts';
 import { simulateVolumes } from './simulate-volumes.ts';
 
@@ -21,6 +22,12 @@ describe('the simulated operator', () => {
   for (let seed = 1; seed <= randomRuns(20); seed++) {
     it(`keeps the data of volumes through hibernations and adoptions (seed ${seed})`, async () => {
       expect((await simulateVolumes(seed)).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
+  for (let seed = 1; seed <= randomRuns(40); seed++) {
+    it(`lets no drain take the last copy of a shard (seed ${seed})`, async () => {
+      expect((await simulateDrains(seed)).violation).to.equal(undefined);
     }).timeout(120_000);
   }
 

@@ -6,6 +6,10 @@ export const simulationLimits = {
   steps: 60,
   /** The same for the simulation of volumes. An adoption alone takes many steps. */
   volumeSteps: 150,
+  /** The same for the simulation of drains. It replaces each pod several times. */
+  drainSteps: 250,
+  /** Longest virtual time between two of its actions. Several fit into the grace period of a pod. */
+  drainStepMsMax: 3_000,
   /** Longest virtual time between two actions. Above the time that a free shard waits for its node. */
   stepMsMax: 15_000,
   /** Probability that a write of the operator is rejected, or loses its answer. */

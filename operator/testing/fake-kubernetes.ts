@@ -49,6 +49,8 @@ export class FakeKubernetes {
   readonly jobs: FakeJobs;
   /** A deleted pod serves for this time. Its node hands over, but can still get copies. */
   graceMs = 0;
+  /** Whether a pod only gets ready with its copies in sync, like a real one. That takes some more steps. */
+  awaitsCopies = false;
   /** Whether nodes take free Leases. */
   nodesAct = true;
   /** Whether nodes split shards. */

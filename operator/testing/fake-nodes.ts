@@ -32,6 +32,7 @@ interface NodeConditions {
   readonly stuck: ReadonlySet<string>;
   readonly cutOffFollowers: ReadonlySet<string>;
   readonly nodesSplit: boolean;
+  readonly awaitsCopies: boolean;
   readonly copies: FakeCopies;
   readonly trustsLease: LeaseFilter;
 }
@@ -51,7 +52,7 @@ export class FakeNodes {
   readonly #podOf = new Map<string, string | undefined>();
   /** The UIDs of the pods whose nodes have seen the Leases of all shards. */
   readonly #informedPods = new Set<string | undefined>();
-  /** The UIDs of the pods that only lack shard Leases to get ready. */
+  /** The UIDs of the pods that only lack shard Leases or copies to get ready. */
   readonly #waitingPods = new Set<string | undefined>();
 
   constructor({ objects, conditions, nowMs }: FakeNodesOptions) {
@@ -77,9 +78,9 @@ export class FakeNodes {
     }
   }
 
-  /** Returns true if the pod is ready. A healthy node runs even while it waits for shard Leases. */
+  /** Returns true if the pod is ready. A healthy node runs even while it waits for shard Leases or copies. */
   probeNode(pod: KubernetesObject, isHealthy: boolean): boolean {
-    const isWaiting = isHealthy && !this.#hasSeenShardLeases(pod);
+    const isWaiting = isHealthy && !(this.#hasSeenShardLeases(pod) && this.#hasCopies(pod));
     if (isWaiting) this.#waitingPods.add(pod.metadata.uid);
     else this.#waitingPods.delete(pod.metadata.uid);
     return isHealthy && !isWaiting;
@@ -100,6 +101,21 @@ export class FakeNodes {
     if (exists.includes(false)) return usesVolume(pod.spec) && exists.includes(true);
     this.#informedPods.add(pod.metadata.uid);
     return true;
+  }
+
+  #hasCopies(pod: KubernetesObject): boolean {
+    if (!this.#conditions.awaitsCopies || isReady(pod)) return true;
+    const self = this.#findProcess(pod.metadata.name);
+    if (self === undefined) return false;
+    const cluster = clusterOf(pod);
+    const shards = Number(this.#objects.get(resourceTypes.RDbCluster, cluster)?.spec?.['shards']);
+    return Array.from({ length: shards }).every((_, shard) => {
+      const lease = this.#objects.get(resourceTypes.Lease, shardLeaseName(cluster, shard));
+      const parsed = lease && parsedShardLease(lease).content;
+      if (parsed?.ok !== true) return false;
+      const { assignment, inSync } = parsed.content;
+      return !assignment.includes(self.node) || inSync.some((one) => sameMember(one, self));
+    });
   }
 
   registerNode(pod: KubernetesObject): void {
