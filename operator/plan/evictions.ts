@@ -46,7 +46,9 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   // Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready.
   const surplus = observed.nodes
     .filter(({ pod }) => pod !== undefined && !isTerminating(pod))
-    .filter((node) => !expected.includes(node) && !isNodeNeeded(observed, node))
+    .filter((node) => !expected.includes(node))
+    // The StatefulSet shrinks even if a later read shows that a Lease was deleted meanwhile.
+    .filter((node) => node.ordinal >= podsMax || !isNodeNeeded(observed, node))
     .map(({ name }) => name);
   return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
 }

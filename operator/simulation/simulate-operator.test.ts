@@ -31,6 +31,10 @@ describe('the simulated operator', () => {
     }).timeout(120_000);
   }
 
+  it('leaves the pod of a scale-in out of the budget, even if a Lease was just deleted', async () => {
+    expect((await simulateDrains(2_484)).violation).to.equal(undefined);
+  }).timeout(120_000);
+
   for (const seed of [457, 535]) {
     it(`recreates no Lease from outdated memory before volumes are read (seed ${seed})`, async () => {
       expect((await simulateVolumes(seed)).violation).to.equal(undefined);
