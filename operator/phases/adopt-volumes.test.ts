@@ -301,6 +301,18 @@ describe('the volumes of a deleted cluster', () => {
     expect(seed()).to.equal(first);
   });
 
+  for (const replicationFactor of [1, 3]) {
+    it(`serve a new one whose image is corrected later, with ${replicationFactor} copies`, async () => {
+      await start({ replicationFactor });
+      world.kubernetes.brokenImages.add('r-db:typo');
+      annotate(await recreate({ replicationFactor, image: 'r-db:typo' }));
+      await world.settle();
+      world.editSpec({ image: 'r-db:next' });
+      await world.passMinutes(1);
+      expectContinued(2);
+    });
+  }
+
   it('keep their data if the operator ends in the middle', async () => {
     await start();
     annotate(await recreate());

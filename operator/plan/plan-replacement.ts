@@ -201,7 +201,10 @@ function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rol
   const stranded = affected.every(isStranded)
     ? affected
     : affected.filter((node) => isStranded(node) && (!hasStarted(node) || isLoading(node)));
-  return stranded.find((node) => !isSpare(observed, node.name) && !runsEligible(observed, node));
+  // New pods aren't ready before the missing Leases are back, and these can wait for any volume.
+  const isNeeded = ({ name }: ObservedNode): boolean =>
+    observed.shards.size < observed.shardCount || !isSpare(observed, name);
+  return stranded.find((node) => isNeeded(node) && !runsEligible(observed, node));
 }
 
 function keepsVolume(observed: Observed, node: ObservedNode, template: PodTemplate): boolean {
