@@ -2,6 +2,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { annotations } from '../object-names.ts';
 import { World } from '../testing/world.ts';
 
@@ -146,6 +147,28 @@ describe('a deleted shard Lease', () => {
     for (const node of ['demo-1', 'demo-2']) answer(node, { generation: 0 });
     await world.reconcile();
     expect(inSync()).to.equal(`demo-0/${incarnationOf('demo-0')}`);
+  });
+
+  it('keeps a rollout from a pod that is not ready, until its process has ended', async () => {
+    await start(1);
+    const readUid = () => world.find(resourceTypes.Pod, 'demo-0')?.metadata.uid;
+    const uid = readUid();
+    world.kubernetes.breakPod('demo-0');
+    deleteLease('demo-shard-0');
+    deleteLease('demo-shard-1');
+    world.editSpec({ image: 'r-db:next' });
+    await world.settle();
+    expect(readUid()).to.equal(uid);
+    const containerStatuses = [
+      { name: 'node', state: { waiting: { reason: 'CrashLoopBackOff' } } },
+    ];
+    const crash = (pod: KubernetesObject) => ({
+      ...pod,
+      status: { ...pod.status, containerStatuses },
+    });
+    world.edit(resourceTypes.Pod, 'demo-0', crash, 'status');
+    await world.settle();
+    expect(readUid()).not.to.equal(uid);
   });
 
   it('ignores answers of another cluster or another node', async () => {
