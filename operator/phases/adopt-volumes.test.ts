@@ -313,6 +313,21 @@ describe('the volumes of a deleted cluster', () => {
     });
   }
 
+  it('serve a new one whose mistyped image is removed later', async () => {
+    await start();
+    world.kubernetes.brokenImages.add('r-db:typo');
+    annotate(await recreate({ image: 'r-db:typo' }));
+    await world.settle();
+    const state = { waiting: { reason: 'ImagePullBackOff' } };
+    for (const { metadata, status } of world.list(resourceTypes.Pod)) {
+      const failed = { ...status, containerStatuses: [{ name: 'node', state }] };
+      world.edit(resourceTypes.Pod, metadata.name, (pod) => ({ ...pod, status: failed }), 'status');
+    }
+    world.editSpec({ image: undefined });
+    await world.passMinutes(1);
+    expectContinued(2);
+  });
+
   it('keep their data if the operator ends in the middle', async () => {
     await start();
     annotate(await recreate());

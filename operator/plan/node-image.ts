@@ -8,7 +8,7 @@ import { annotations, nodeContainer } from '../object-names.ts';
 import { type Observed, stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { wasNeverLed } from './current-assignments.ts';
-import { isReady } from './pod-health.ts';
+import { cannotStartNode, isReady } from './pod-health.ts';
 
 export function imageOf({
   cluster,
@@ -35,10 +35,12 @@ export function provenImage(context: Context): string | undefined {
 
 /**
  * Returns the image of a cluster that has no proven image yet. Prefers the StatefulSet's image,
- * unless only pods with an older one run. Returns undefined if no node ever served data, because
- * another image then loses nothing.
+ * unless only pods with an older one run. Returns undefined if no node ever served data, or if no
+ * pod can start, as in an adoption of volumes with a mistyped image. Another image then loses nothing.
  */
 function imageInUse(observed: Observed): string | undefined {
+  const pods = observed.nodes.flatMap(({ pod }) => pod ?? []);
+  if (pods.length > 0 && pods.every(cannotStartNode)) return undefined;
   const ready = observed.nodes.filter(({ pod }) => isReady(pod));
   const isRunning = ready.some(
     ({ pod }) => templateHashOf(pod) === templateHashOf(observed.statefulSet),
