@@ -96,6 +96,11 @@ describe('passwords of a cluster', () => {
     putSecret('app-redis', { other: 'eA==' });
     await world.settle();
     expect(world.condition('ConfigurationValid')?.message).to.contain('has no key password');
+    world.editSpec({
+      users: [{ ...app, passwordSecret: { name: 'app-redis', key: 'constructor' } }],
+    });
+    await world.settle();
+    expect(world.condition('ConfigurationValid')?.message).to.contain('has no key constructor');
   });
 
   it('keep all pods while one is missing, because new pods would lock its user out', async () => {

@@ -66,7 +66,8 @@ async function findProblem(
   const secret = await tools.api.get(resourceTypes.Secret, { namespace, name });
   const place = `The password of user ${user} in Secret ${name}`;
   if (secret === undefined) return `${place} is missing: create the Secret with the key ${key}`;
-  const text = secret.data?.[key];
+  // The key can be a name such as `constructor`.
+  const text = new Map(Object.entries(secret.data ?? {})).get(key);
   if (text === undefined) return `${place} is missing: the Secret has no key ${key}`;
   const passwords = parsePasswords(Buffer.from(text, 'base64').toString('utf8'));
   if (typeof passwords !== 'string') return undefined;
