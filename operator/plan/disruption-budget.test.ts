@@ -138,6 +138,26 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     }
   }
 
+  it('protect new pods that are in sync, but not ready without the Lease of another shard', async () => {
+    world.create({ replicationFactor: 2 });
+    await world.settle();
+    world.silent = true;
+    world.kubernetes.breakPod('demo-0');
+    const lease = world.get(resourceTypes.Lease, 'demo-shard-0');
+    world.api.objects.delete(resourceTypes.Lease, lease as never);
+    const restarted = ['demo-1', 'demo-2'];
+    const listEvictable = () =>
+      restarted.filter((pod) => new FakeBudget(world.api).allowsEviction(pod));
+    for (const pod of restarted) {
+      world.kubernetes.removePod(pod);
+      await world.settle();
+    }
+    expect(world.cluster.status?.readyNodes).to.equal(0);
+    expect(world.listInSync().map((nodes) => nodes.toSorted())).to.deep.include(restarted);
+    expect(listEvictable()).to.deep.equal([]);
+    expect(world.condition('Evictable')?.status).to.equal('False');
+  });
+
   it('count no copy that only an old cache shows', async () => {
     world.create({ replicationFactor: 3, minInSyncReplicas: 1 });
     await world.settle();

@@ -12,10 +12,11 @@ import { type NewCondition, namesText, newCondition, rangesText } from '../condi
 import { limits } from '../limits.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { isNewCluster } from './current-assignments.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
 import { holdsOnlyCopy } from './plan-replacement.ts';
-import { isReady, isTerminating } from './pod-health.ts';
+import { isReady, isTerminating, mayRun } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 import { findStalledNodes } from './stalled-nodes.ts';
@@ -34,13 +35,15 @@ export interface Evictions {
   readonly exempt?: readonly string[];
   /** An exempt pod has only copies that fit nowhere else. */
   readonly givesUpData?: true;
+  /** The budget also protects running pods that are not ready. */
+  readonly protectsUnready?: true;
 }
 
 /** `podsMax`: the next size of the StatefulSet. The budget must be safe before and after that change. */
 export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   const { observed } = context;
   const shards = findShardsWithoutLease(observed);
-  if (shards.length > 0) return { maxUnavailable: 0, blockers: [], shards };
+  if (shards.length > 0) return { maxUnavailable: 0, blockers: [], shards, protectsUnready: true };
   const expected = podNodes(observed, podsMax);
   const evictions = planEvictionsOfNodes(context, expected);
   // Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready.
@@ -53,9 +56,13 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
 }
 
-/** Any ready pod can have the last copy of such a shard. A new cluster has no such pod before its Leases exist. */
-function findShardsWithoutLease({ nodes, shards, shardCount }: Observed): number[] {
-  if (shards.size === shardCount || !nodes.some(({ pod }) => isReady(pod))) return [];
+/**
+ * Any running pod can have the last copy of such a shard. A new pod isn't ready meanwhile, but can have the last
+ * copies of other shards. A new cluster has no such pod before its Leases exist.
+ */
+function findShardsWithoutLease({ cluster, nodes, shards, shardCount }: Observed): number[] {
+  const mayHaveCopy = isNewCluster(cluster) ? isReady : mayRun;
+  if (shards.size === shardCount || !nodes.some(({ pod }) => mayHaveCopy(pod))) return [];
   return Array.from({ length: shardCount }, (_, shard) => shard).filter((one) => !shards.has(one));
 }
 
@@ -246,7 +253,7 @@ export function judgeEvictable(context: Context): NewCondition {
   const arePodsReady = podNodes(context.observed).every(({ pod }) => isReady(pod));
   const text =
     findShardsWithoutLease(context.observed).length > 0
-      ? `Shards ${rangesText(shards)} have no Lease. Until they do, Kubernetes evicts no ready pod and kubectl drain waits. See the condition Degraded`
+      ? `Shards ${rangesText(shards)} have no Lease. Until they do, Kubernetes evicts no running pod and kubectl drain waits. See the condition Degraded`
       : `Not ${arePodsReady ? 'in sync' : 'ready'}: ${blockers.length > 0 ? namesText(blockers) : 'new copies'}. Until they are, Kubernetes evicts no other pod and kubectl drain waits: ` +
         `shards ${rangesText(shards)} can spare no copy (minInSyncReplicas is ${resolved.minInSyncReplicas})` +
         (exempt.length > 0 ? `. Only ${namesText(exempt)} can be evicted meanwhile` : '');

@@ -4,13 +4,18 @@ import { objectNames, podSelector } from '../object-names.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import { buildOwnedObject } from './owned-object.ts';
 
-/** plan/evictions.ts computes `maxUnavailable` and the exempt pods. Pods that are not ready can always be evicted. */
+/** plan/evictions.ts computes `maxUnavailable` and the exempt pods. Pods that are not ready can be evicted, unless `protectsUnready` is set. */
 export function buildDisruptionBudget(
   cluster: RDbCluster,
   {
     maxUnavailable,
     exempt = [],
-  }: { readonly maxUnavailable: number; readonly exempt?: readonly string[] },
+    protectsUnready,
+  }: {
+    readonly maxUnavailable: number;
+    readonly exempt?: readonly string[];
+    readonly protectsUnready?: true;
+  },
 ): KubernetesObject {
   const others = {
     key: 'statefulset.kubernetes.io/pod-name',
@@ -19,7 +24,7 @@ export function buildDisruptionBudget(
   };
   const spec = {
     maxUnavailable,
-    unhealthyPodEvictionPolicy: 'AlwaysAllow',
+    unhealthyPodEvictionPolicy: protectsUnready ? 'IfHealthyBudget' : 'AlwaysAllow',
     selector: {
       matchLabels: podSelector(cluster.metadata.name),
       ...(exempt.length > 0 && { matchExpressions: [others] }),

@@ -2,7 +2,7 @@
 import type { V1PodDisruptionBudgetSpec } from '@kubernetes/client-node';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import type { FakeObjects } from '@r-db/kubernetes/testing/fake-objects.ts';
-import { isReady } from '../plan/pod-health.ts';
+import { isReady, mayRun } from '../plan/pod-health.ts';
 import { FakeNamespace } from './fake-namespace.ts';
 
 const { Pod, PodDisruptionBudget, StatefulSet } = resourceTypes;
@@ -31,8 +31,14 @@ export class FakeBudget {
   }
 
   allowsEviction(pod: string): boolean {
-    const isProtected = isReady(this.#objects.get(Pod, pod)) && !this.listExempt().includes(pod);
-    return !isProtected || this.countAllowed() > 0;
+    return !this.#isProtected(pod) || this.countAllowed() > 0;
+  }
+
+  #isProtected(name: string): boolean {
+    if (this.listExempt().includes(name)) return false;
+    const pod = this.#objects.get(Pod, name);
+    const policy = this.#readSpec()?.unhealthyPodEvictionPolicy;
+    return policy === 'IfHealthyBudget' ? mayRun(pod) : isReady(pod);
   }
 
   #readSpec(): V1PodDisruptionBudgetSpec | undefined {
