@@ -3,7 +3,7 @@ import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
-import { annotations } from '../object-names.ts';
+import { annotations, ownedLabels } from '../object-names.ts';
 import { World } from '../testing/world.ts';
 
 describe('a deleted shard Lease', () => {
@@ -169,6 +169,22 @@ describe('a deleted shard Lease', () => {
     world.edit(resourceTypes.Pod, 'demo-0', crash, 'status');
     await world.settle();
     expect(readUid()).not.to.equal(uid);
+  });
+
+  it('keeps a pod that has not answered, although lost shards wait for first volumes', async () => {
+    await start(1);
+    const readUid = () => world.find(resourceTypes.Pod, 'demo-0')?.metadata.uid;
+    const uid = readUid();
+    deleteLease('demo-shard-0');
+    deleteLease('demo-shard-1');
+    world.kubernetes.restartContainer('demo-1');
+    world.api.objects.create(resourceTypes.PersistentVolumeClaim, 'default', {
+      metadata: { name: 'data-demo-1', labels: ownedLabels('demo', 'node') },
+      spec: { resources: { requests: { storage: '3Gi' } } },
+    });
+    world.editSpec({ persistence: { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } });
+    await world.passMinutes(1);
+    expect(readUid()).to.equal(uid);
   });
 
   it('ignores answers of another cluster or another node', async () => {
