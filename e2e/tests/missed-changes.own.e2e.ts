@@ -92,7 +92,7 @@ describe('an operator that has missed changes', function missedChanges() {
     await waitUntil('the new node waits for the Leases', againMs, async () => {
       const [pod] = await nodePods(namespace, split.name);
       const answer = await fetch(`http://${pod?.status.podIP}:9121/readyz`).catch(() => undefined);
-      return (await answer?.text())?.startsWith('no Lease') ?? false;
+      return (await answer?.text())?.startsWith('no valid Lease') ?? false;
     });
     const refused = await tryKubectl([
       ...['drain', host, '--delete-emptydir-data', '--timeout=10s'],

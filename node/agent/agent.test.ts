@@ -208,7 +208,7 @@ describe('agent', () => {
     const node = start(identityOf(0));
     await Promise.all([node.log.has('node Lease taken'), node.topology(() => true)]);
     expect(node.agent.readiness().reasons).to.deep.equal([
-      'no Lease until the operator creates it: 6 shards (0, 1, 2, 3, 4, ...)',
+      'no valid Lease from the operator: 6 shards (0, 1, 2, 3, 4, ...)',
     ]);
     const ownerReferences = [{ kind: 'RDbCluster', name: 'demo', uid: testClusterId }];
     for (const lease of deleted) await operator.create({ ...lease, ownerReferences });
@@ -227,7 +227,7 @@ describe('agent', () => {
     const node = start(identityOf(0));
     await node.topology(({ shards }) => shards.slice(0, 3).every(({ leader }) => leader));
     expect(node.agent.readiness().reasons).to.deep.equal([
-      'no Lease until the operator creates it: 1 shards (at slot 15000)',
+      'no valid Lease from the operator: 1 shards (at slot 15000)',
     ]);
   });
 

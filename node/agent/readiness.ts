@@ -50,7 +50,7 @@ function reasonsOf(input: ReadinessInput): string[] {
   if (input.isOpeningVolume) return ['the volume is not open yet'];
   // The node may have to copy these shards. If it were ready without them, a drain could evict their last copy.
   if (input.missingLeases.length > 0) {
-    return [describeShards('no Lease until the operator creates it', input.missingLeases)];
+    return [describeShards('no valid Lease from the operator', input.missingLeases)];
   }
   const lacking = new Map<Lack, number[]>(lacks.map((lack) => [lack, []]));
   for (const [shard, lease] of input.assigned) {

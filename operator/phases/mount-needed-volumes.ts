@@ -5,7 +5,7 @@
 import type { ObservedNode } from '../observe-cluster.ts';
 import { findLosses } from '../plan/lost-shards.ts';
 import { findBlockingNode } from '../plan/plan-replacement.ts';
-import { isNodeWaiting, isTerminating, mayRun } from '../plan/pod-health.ts';
+import { isTerminating, mayRunNode } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 import { claimOfNode, keptClaims, usesVolume } from '../specs/volumes.ts';
@@ -26,7 +26,7 @@ export async function findNodeToMount(
   if (observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod))) return undefined;
   // Until the running nodes have answered, any of them can have the only copy of a shard without a Lease.
   const unanswered = observed.nodes.filter(({ name }) => findings.unansweredNodes.has(name));
-  if (unanswered.some(({ pod }) => mayRun(pod) && !isNodeWaiting(pod))) return undefined;
+  if (unanswered.some(({ pod }) => mayRunNode(pod))) return undefined;
   const losses = findLosses(observed, { history: tools.history, nowMs });
   const holders = new Set(losses.flatMap(({ nodes }) => nodes));
   const claims = new Set(keptClaims(observed.claims).map(({ metadata }) => metadata.name));

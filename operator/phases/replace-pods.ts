@@ -7,7 +7,7 @@ import { annotationOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
-import { isNodeWaiting, isReady, mayRun } from '../plan/pod-health.ts';
+import { isReady, mayRunNode } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { interimTemplateOf } from './apply-statefulset.ts';
 import { confirmSurvival } from './confirm-survival.ts';
@@ -52,8 +52,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
     context.figures?.nodes.get(name)?.isDiskFailing !== true;
   const mustSurvive = !accepted && !isStored && toMount === undefined;
   // The pod can have the only copy of a shard without a Lease, even if its node is paused or cut off.
-  const mayHaveCopy = mayRun(pod) && !isNodeWaiting(pod);
-  if (mustSurvive && mayHaveCopy && observed.shards.size < observed.shardCount) return;
+  if (mustSurvive && mayRunNode(pod) && observed.shards.size < observed.shardCount) return;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;
   await recreatePod(context, pod, {
     reason: 'ReplacingNode',

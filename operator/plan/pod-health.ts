@@ -40,10 +40,10 @@ export function mayRun(pod: Pod | undefined): pod is Pod {
   return pod !== undefined && pod.status?.phase !== undefined && pod.status.phase !== 'Pending';
 }
 
-/** True if the kubelet reports that the container of the node doesn't run, as between two crashes. */
-export function isNodeWaiting({ status }: Pod): boolean {
-  const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);
-  return container?.state?.waiting !== undefined;
+/** Unlike `mayRun`, this is false if the kubelet reports that the node doesn't run, as between two crashes. */
+export function mayRunNode(pod: Pod | undefined): pod is Pod {
+  const container = pod?.status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  return mayRun(pod) && container?.state?.waiting === undefined;
 }
 
 /**

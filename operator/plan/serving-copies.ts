@@ -6,7 +6,7 @@ import { type Member, sameMember } from '@r-db/proto/leases.ts';
 import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { minInSync, settingIn } from '../specs/config-map.ts';
-import { isNodeWaiting, isReady, mayRun, passesProbe } from './pod-health.ts';
+import { isReady, mayRunNode, passesProbe } from './pod-health.ts';
 
 export interface Copies {
   /** Node of the leader. Undefined if it does not serve. */
@@ -102,7 +102,7 @@ export function isServedByOthers(observed: Observed, node: string): boolean {
 /** True if the process in this node's pod is an eligible replica. It can become the last copy (rule: last-member-trusted). */
 export function runsEligible({ shards }: Observed, { pod, lease }: ObservedNode): boolean {
   const { member, podUid } = lease?.content ?? {};
-  if (podUid !== pod?.metadata.uid || !mayRun(pod) || isNodeWaiting(pod)) return false;
+  if (podUid !== pod?.metadata.uid || !mayRunNode(pod)) return false;
   return [...shards.values()].some(({ content }) =>
     content?.eligible?.some((one) => sameMember(one, member)),
   );

@@ -6,7 +6,7 @@ import { nodeLeaseDurationSeconds, sameMember } from '@r-db/proto/leases.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { isNewCluster } from './current-assignments.ts';
-import { isNodeWaiting, isTerminating, mayRun, passesProbe } from './pod-health.ts';
+import { isTerminating, mayRunNode, passesProbe } from './pod-health.ts';
 
 /** Returns such a leader for each of their shards. */
 export function findUnreadyLeaders(context: Context): ReadonlyMap<number, ObservedNode> {
@@ -31,7 +31,7 @@ function findUnreadyNodes(context: Context): readonly ObservedNode[] {
   const { cluster, observed, nowMs } = context;
   return observed.nodes.filter((node) => {
     const { pod, lease } = node;
-    if (!mayRun(pod) || passesProbe(pod) || isNodeWaiting(pod)) return false;
+    if (!mayRunNode(pod) || passesProbe(pod)) return false;
     // New nodes lead just before their probes pass. `kubectl wait` must not return in between.
     if (isNewCluster(cluster) && !isOnLostHost(context, node)) return false;
     // Without a kubelet, the deletion of a pod doesn't end its process.
