@@ -31,9 +31,11 @@ describe('the simulated operator', () => {
     }).timeout(120_000);
   }
 
-  it('leaves the pod of a scale-in out of the budget, even if a Lease was just deleted', async () => {
-    expect((await simulateDrains(2_484)).violation).to.equal(undefined);
-  }).timeout(120_000);
+  for (const seed of [2_484, 3_146]) {
+    it(`leaves the pod of a scale-in out of the budget, despite old caches (seed ${seed})`, async () => {
+      expect((await simulateDrains(seed)).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
 
   for (const seed of [457, 535]) {
     it(`recreates no Lease from outdated memory before volumes are read (seed ${seed})`, async () => {
