@@ -50,7 +50,8 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const isStored =
     findings.replacement.isOnlyStored === true &&
     context.figures?.nodes.get(name)?.isDiskFailing !== true;
-  const mustSurvive = !accepted && !isStored && toMount === undefined;
+  const hasProcess = findings.replacement.hasNoProcess !== true;
+  const mustSurvive = hasProcess && !accepted && !isStored && toMount === undefined;
   // The pod can have the only copy of a shard without a Lease, even if its node is paused or cut off.
   if (mustSurvive && mayRunNode(pod) && observed.shards.size < observed.shardCount) return;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;

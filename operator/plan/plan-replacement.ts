@@ -7,7 +7,7 @@ import type { PodTemplate } from '../specs/pod-template.ts';
 import { needsSeedInConfigMap } from '../specs/settings-mounts.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
-import { isReady, isTerminating } from './pod-health.ts';
+import { cannotStartNode, isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf, findUnderReplicated, runsEligible } from './serving-copies.ts';
 
@@ -43,6 +43,8 @@ export type Replacement =
       readonly outdated: readonly string[];
       /** No other node has the data. It stays on the volume, and its shards wait for the new pod. */
       readonly isOnlyStored?: true;
+      /** The pod can't start, so it has no data in memory. */
+      readonly hasNoProcess?: true;
     };
 
 interface ReplacementOptions {
@@ -77,7 +79,9 @@ export function planReplacement(observed: Observed, options: ReplacementOptions)
   const { names: outdated, fresh, isCutOff } = rollout;
   if (outdated.length === 0) return { kind: 'done' };
   const waiting: Replacement = { kind: 'wait', outdated, underReplicated: [] };
-  if (observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod))) return waiting;
+  if (observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod))) {
+    return planSuccessor(rollout) ?? waiting;
+  }
   const repair = planRepair(observed, rollout);
   if (repair !== undefined) return repair;
   // If a new pod does not become ready, stop. The next one would fail, too.
@@ -101,6 +105,18 @@ function describeRollout(observed: Observed, options: ReplacementOptions): Rollo
       outdated.some(({ pod }) => needsSeedInConfigMap(pod?.spec)),
     blocking: findBlockingNode(nodes, template),
   };
+}
+
+/** An ending node waits until another one has its data. So a pod that can't start must not wait for that end. */
+function planSuccessor({ blocking, outdated, names }: Rollout): Replacement | undefined {
+  if (blocking !== undefined) return undefined;
+  const node = outdated.find(
+    ({ pod }) =>
+      pod !== undefined &&
+      !isTerminating(pod) &&
+      (pod.spec?.nodeName === undefined || cannotStartNode(pod)),
+  );
+  return node && { kind: 'replace', node, outdated: names, hasNoProcess: true };
 }
 
 /** Replaces an old pod without which new pods can't start or become ready. */
