@@ -1,10 +1,31 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { containerImage } from '../plan/node-image.ts';
 import { World } from '../testing/world.ts';
 
-const { Pod } = resourceTypes;
+const { PersistentVolumeClaim, Pod } = resourceTypes;
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+
+/** The kubelet reports that it can't pull the image. The fake keeps this state only for a broken pod. */
+function failPull(world: World, name: string): void {
+  world.kubernetes.breakPod(name);
+  const containerStatuses = [{ name: 'node', state: { waiting: { reason: 'ErrImagePull' } } }];
+  const change = (pod: KubernetesObject) => ({
+    ...pod,
+    status: { ...pod.status, containerStatuses },
+  });
+  world.edit(Pod, name, change, 'status');
+}
+
+function endSlowly(world: World, name: string): void {
+  world.edit(Pod, name, (pod) => ({
+    ...pod,
+    metadata: { ...pod.metadata, finalizers: ['example.com/hold'] },
+  }));
+  world.kubernetes.deletePod(name);
+}
 
 describe('a rollout while the pod with the last copy ends', () => {
   let world: World;
@@ -22,11 +43,7 @@ describe('a rollout while the pod with the last copy ends', () => {
   async function keepOnlyFirstPod(): Promise<void> {
     for (const name of ['demo-1', 'demo-2']) world.kubernetes.removePod(name);
     world.kubernetes.act();
-    world.edit(Pod, 'demo-0', (pod) => ({
-      ...pod,
-      metadata: { ...pod.metadata, finalizers: ['example.com/hold'] },
-    }));
-    world.kubernetes.deletePod('demo-0');
+    endSlowly(world, 'demo-0');
     await world.settle();
   }
 
@@ -41,15 +58,58 @@ describe('a rollout while the pod with the last copy ends', () => {
   it('replaces a pod without its image, but none that runs', async () => {
     for (const name of ['demo-1', 'demo-2']) world.kubernetes.broken.add(name);
     await keepOnlyFirstPod();
-    const containerStatuses = [{ name: 'node', state: { waiting: { reason: 'ErrImagePull' } } }];
-    world.edit(
-      Pod,
-      'demo-1',
-      (pod) => ({ ...pod, status: { ...pod.status, containerStatuses } }),
-      'status',
-    );
+    failPull(world, 'demo-1');
     world.editSpec({ image: 'r-db:next' });
     await world.settle();
     expect(listImages()).to.deep.equal(['r-db:first', 'r-db:next', 'r-db:first']);
+  });
+});
+
+describe('a rollout while another pod ends', () => {
+  const changes = {
+    'whose claim was deleted': (world: World) => {
+      const { objects } = world.api;
+      const claim = world.get(PersistentVolumeClaim, 'data-demo-1');
+      const metadata = { finalizers: ['kubernetes.io/pvc-protection'] };
+      const held = objects.patch(PersistentVolumeClaim, claim as never, { metadata });
+      objects.delete(PersistentVolumeClaim, held);
+      world.editSpec({ threads: 2 });
+    },
+    'that would lose its volume': (world: World) => world.editSpec({ persistence: undefined }),
+  };
+  for (const [title, change] of Object.entries(changes)) {
+    it(`keeps a pod ${title}, if only that volume has the data`, async () => {
+      await using world = await World.start();
+      world.create({ replicationFactor: 1, persistence });
+      await world.settle();
+      const { uid } = world.get(Pod, 'demo-1').metadata;
+      failPull(world, 'demo-1');
+      change(world);
+      await world.settle(100);
+      expect(world.get(Pod, 'demo-1').metadata.uid, 'without an ending pod').to.equal(uid);
+      endSlowly(world, 'demo-0');
+      await world.settle(100);
+      expect(world.get(Pod, 'demo-1').metadata.uid).to.equal(uid);
+    });
+  }
+
+  it("keeps a pod without a host, if a new pod can't start", async () => {
+    await using world = await World.start();
+    const { kubernetes } = world;
+    world.create({ replicationFactor: 3, image: 'r-db:first' });
+    await world.settle();
+    for (const host of kubernetes.zones.keys()) kubernetes.fullHosts.add(host);
+    for (const name of ['demo-1', 'demo-2']) kubernetes.removePod(name);
+    await world.settle();
+    kubernetes.brokenImages.add('r-db:typo');
+    world.editSpec({ image: 'r-db:typo' });
+    await world.settle();
+    world.edit(Pod, 'demo-1', (pod) => ({ ...pod, spec: { ...pod.spec, nodeName: 'host-1' } }));
+    failPull(world, 'demo-1');
+    endSlowly(world, 'demo-0');
+    await world.settle();
+    kubernetes.fullHosts.clear();
+    await world.settle();
+    expect(world.listInSync().filter((nodes) => nodes.includes('demo-2'))).to.have.length(6);
   });
 });

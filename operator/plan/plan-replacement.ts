@@ -80,7 +80,7 @@ export function planReplacement(observed: Observed, options: ReplacementOptions)
   if (outdated.length === 0) return { kind: 'done' };
   const waiting: Replacement = { kind: 'wait', outdated, underReplicated: [] };
   if (observed.nodes.some(({ pod }) => pod !== undefined && isTerminating(pod))) {
-    return planSuccessor(rollout) ?? waiting;
+    return planSuccessor(observed, rollout) ?? waiting;
   }
   const repair = planRepair(observed, rollout);
   if (repair !== undefined) return repair;
@@ -108,14 +108,20 @@ function describeRollout(observed: Observed, options: ReplacementOptions): Rollo
 }
 
 /** An ending node waits until another one has its data. So a pod that can't start must not wait for that end. */
-function planSuccessor({ blocking, outdated, names }: Rollout): Replacement | undefined {
+function planSuccessor(observed: Observed, rollout: Rollout): Replacement | undefined {
+  const { blocking, fresh, outdated, names, template } = rollout;
   if (blocking !== undefined) return undefined;
-  const node = outdated.find(
-    ({ pod }) =>
-      pod !== undefined &&
-      !isTerminating(pod) &&
-      (pod.spec?.nodeName === undefined || cannotStartNode(pod)),
-  );
+  // If a new pod can't start, an old one that only lacks a host is the better successor.
+  const isFailing = fresh.some(({ pod }) => pod !== undefined && cannotStartNode(pod));
+  const isStuck = ({ pod }: ObservedNode): boolean =>
+    pod !== undefined &&
+    !isTerminating(pod) &&
+    (cannotStartNode(pod) || (pod.spec?.nodeName === undefined && !isFailing));
+  const losesStoredCopy = (node: ObservedNode): boolean =>
+    usesVolume(node.pod?.spec) &&
+    !keepsVolume(observed, node, template) &&
+    holdsCopy(observed, node.name);
+  const node = outdated.find((one) => isStuck(one) && !losesStoredCopy(one));
   return node && { kind: 'replace', node, outdated: names, hasNoProcess: true };
 }
 
