@@ -8,10 +8,11 @@ import { World } from '../testing/world.ts';
 const { PersistentVolumeClaim, Pod } = resourceTypes;
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
-/** The kubelet reports that it can't pull the image. The fake keeps this state only for a broken pod. */
-function failPull(world: World, name: string): void {
+/** The kubelet reports why the node doesn't run. The fake keeps this state only for a broken pod. */
+function failStart(world: World, name: string, reason = 'ErrImagePull'): void {
   world.kubernetes.breakPod(name);
-  const containerStatuses = [{ name: 'node', state: { waiting: { reason: 'ErrImagePull' } } }];
+  const restartCount = reason === 'CrashLoopBackOff' ? 1 : 0;
+  const containerStatuses = [{ name: 'node', restartCount, state: { waiting: { reason } } }];
   const change = (pod: KubernetesObject) => ({
     ...pod,
     status: { ...pod.status, containerStatuses },
@@ -58,7 +59,7 @@ describe('a rollout while the pod with the last copy ends', () => {
   it('replaces a pod without its image, but none that runs', async () => {
     for (const name of ['demo-1', 'demo-2']) world.kubernetes.broken.add(name);
     await keepOnlyFirstPod();
-    failPull(world, 'demo-1');
+    failStart(world, 'demo-1');
     world.editSpec({ image: 'r-db:next' });
     await world.settle();
     expect(listImages()).to.deep.equal(['r-db:first', 'r-db:next', 'r-db:first']);
@@ -83,7 +84,7 @@ describe('a rollout while another pod ends', () => {
       world.create({ replicationFactor: 1, persistence });
       await world.settle();
       const { uid } = world.get(Pod, 'demo-1').metadata;
-      failPull(world, 'demo-1');
+      failStart(world, 'demo-1');
       change(world);
       await world.settle(100);
       expect(world.get(Pod, 'demo-1').metadata.uid, 'without an ending pod').to.equal(uid);
@@ -93,23 +94,25 @@ describe('a rollout while another pod ends', () => {
     });
   }
 
-  it("keeps a pod without a host, if a new pod can't start", async () => {
-    await using world = await World.start();
-    const { kubernetes } = world;
-    world.create({ replicationFactor: 3, image: 'r-db:first' });
-    await world.settle();
-    for (const host of kubernetes.zones.keys()) kubernetes.fullHosts.add(host);
-    for (const name of ['demo-1', 'demo-2']) kubernetes.removePod(name);
-    await world.settle();
-    kubernetes.brokenImages.add('r-db:typo');
-    world.editSpec({ image: 'r-db:typo' });
-    await world.settle();
-    world.edit(Pod, 'demo-1', (pod) => ({ ...pod, spec: { ...pod.spec, nodeName: 'host-1' } }));
-    failPull(world, 'demo-1');
-    endSlowly(world, 'demo-0');
-    await world.settle();
-    kubernetes.fullHosts.clear();
-    await world.settle();
-    expect(world.listInSync().filter((nodes) => nodes.includes('demo-2'))).to.have.length(6);
-  });
+  for (const reason of ['ErrImagePull', 'CrashLoopBackOff']) {
+    it(`keeps a pod without a host, if a new pod has ${reason}`, async () => {
+      await using world = await World.start();
+      const { kubernetes } = world;
+      world.create({ replicationFactor: 3, image: 'r-db:first' });
+      await world.settle();
+      for (const host of kubernetes.zones.keys()) kubernetes.fullHosts.add(host);
+      for (const name of ['demo-1', 'demo-2']) kubernetes.removePod(name);
+      await world.settle();
+      kubernetes.brokenImages.add('r-db:typo');
+      world.editSpec({ image: 'r-db:typo' });
+      await world.settle();
+      world.edit(Pod, 'demo-1', (pod) => ({ ...pod, spec: { ...pod.spec, nodeName: 'host-1' } }));
+      failStart(world, 'demo-1', reason);
+      endSlowly(world, 'demo-0');
+      await world.settle();
+      kubernetes.fullHosts.clear();
+      await world.settle();
+      expect(world.listInSync().filter((nodes) => nodes.includes('demo-2'))).to.have.length(6);
+    });
+  }
 });

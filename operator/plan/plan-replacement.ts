@@ -7,7 +7,7 @@ import type { PodTemplate } from '../specs/pod-template.ts';
 import { needsSeedInConfigMap } from '../specs/settings-mounts.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
-import { cannotStartNode, isReady, isTerminating } from './pod-health.ts';
+import { cannotStartNode, isNodeCrashing, isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf, findUnderReplicated, runsEligible } from './serving-copies.ts';
 
@@ -111,8 +111,8 @@ function describeRollout(observed: Observed, options: ReplacementOptions): Rollo
 function planSuccessor(observed: Observed, rollout: Rollout): Replacement | undefined {
   const { blocking, fresh, outdated, names, template } = rollout;
   if (blocking !== undefined) return undefined;
-  // If a new pod can't start, an old one that only lacks a host is the better successor.
-  const isFailing = fresh.some(({ pod }) => pod !== undefined && cannotStartNode(pod));
+  // If a new pod can't start or crashes, an old one that only lacks a host is the better successor.
+  const isFailing = fresh.some(({ pod }) => pod && (cannotStartNode(pod) || isNodeCrashing(pod)));
   const isStuck = ({ pod }: ObservedNode): boolean =>
     pod !== undefined &&
     !isTerminating(pod) &&

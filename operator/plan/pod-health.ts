@@ -55,6 +55,12 @@ export function cannotStartNode({ status }: Pod): boolean {
   return failingReasons.has(container?.state?.waiting?.reason ?? '');
 }
 
+/** True if the process of the node has ended in this pod, and no later one is ready. */
+export function isNodeCrashing(pod: Pod): boolean {
+  const container = pod.status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  return (container?.restartCount ?? 0) > 0 && !passesProbe(pod);
+}
+
 export function mountsSecret(pod: Pod, secretName: string): boolean {
   const { volumes = [] } = (pod.spec ?? {}) as {
     readonly volumes?: readonly { readonly secret?: { readonly secretName?: string } }[];
