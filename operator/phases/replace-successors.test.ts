@@ -5,7 +5,7 @@ import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { containerImage } from '../plan/node-image.ts';
 import { World } from '../testing/world.ts';
 
-const { PersistentVolumeClaim, Pod } = resourceTypes;
+const { Lease, PersistentVolumeClaim, Pod } = resourceTypes;
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
 /** The kubelet reports why the node doesn't run. The fake keeps this state only for a broken pod. */
@@ -93,6 +93,20 @@ describe('a rollout while another pod ends', () => {
       expect(world.get(Pod, 'demo-1').metadata.uid).to.equal(uid);
     });
   }
+
+  it('keeps a pod whose claim was deleted, while shards have no Lease', async () => {
+    await using world = await World.start();
+    world.create({ replicationFactor: 1, persistence });
+    await world.settle();
+    const { uid } = world.get(Pod, 'demo-1').metadata;
+    failStart(world, 'demo-1');
+    endSlowly(world, 'demo-0');
+    const leases = world.list(Lease).filter(({ metadata }) => metadata.name.includes('-shard-'));
+    for (const lease of leases) world.api.objects.delete(Lease, lease as never);
+    changes['whose claim was deleted'](world);
+    await world.settle(100);
+    expect(world.get(Pod, 'demo-1').metadata.uid).to.equal(uid);
+  });
 
   for (const reason of ['ErrImagePull', 'CrashLoopBackOff']) {
     it(`keeps a pod without a host, if a new pod has ${reason}`, async () => {

@@ -120,7 +120,7 @@ function planSuccessor(observed: Observed, rollout: Rollout): Replacement | unde
   const losesStoredCopy = (node: ObservedNode): boolean =>
     usesVolume(node.pod?.spec) &&
     !keepsVolume(observed, node, template) &&
-    holdsCopy(observed, node.name);
+    (observed.shards.size < observed.shardCount || holdsCopy(observed, node.name));
   const node = outdated.find((one) => isStuck(one) && !losesStoredCopy(one));
   return node && { kind: 'replace', node, outdated: names, hasNoProcess: true };
 }
