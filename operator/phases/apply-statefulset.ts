@@ -13,6 +13,7 @@ import { findLosses } from '../plan/lost-shards.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { findBlockingNode } from '../plan/plan-replacement.ts';
 import { remainingNodes } from '../plan/remaining-nodes.ts';
+import { areAllClaimsUnbound } from '../plan/unbound-claims.ts';
 import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 import { buildStatefulSet } from '../specs/statefulset.ts';
@@ -57,7 +58,9 @@ export async function applyStatefulSet(
   const isReplaced =
     known.metadata.deletionTimestamp === undefined && !hasSameClaims(known, wanted);
   if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
-  if (!makesClaims(wanted) && areVolumesNeeded(context)) return startPods(context, known, wanted);
+  if (!makesClaims(wanted) && areVolumesNeeded(context) && !areAllClaimsUnbound(observed)) {
+    return startPods(context, known, wanted);
+  }
   // A blocked reconcile creates no StatefulSet, so the old one must stay.
   if (isBlocked(findings) || (await isRefused(context, wanted))) {
     const needsPods = Number(wanted.spec?.['replicas']) > Number(known.spec?.['replicas']);

@@ -10,6 +10,7 @@ import { hasDeletedClaim } from './deleted-claims.ts';
 import { cannotStartNode, isNodeCrashing, isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf, findUnderReplicated, runsEligible } from './serving-copies.ts';
+import { waitsForUnboundClaim } from './unbound-claims.ts';
 
 export type Replacement =
   /** Every pod has the wanted template. */
@@ -131,6 +132,12 @@ function planRepair(observed: Observed, rollout: Rollout): Replacement | undefin
   // This only takes effect while shards are lost. Otherwise `buildNextStatefulSet` lets the missing pods start first.
   if (blocking?.blocksOthers === true && !holdsOnlyCopy(observed, blocking.node.name)) {
     return { kind: 'replace', node: blocking.node, outdated };
+  }
+  const unbound = usesVolume(rollout.template.spec)
+    ? undefined
+    : rollout.outdated.find((one) => waitsForUnboundClaim(observed, one));
+  if (unbound !== undefined) {
+    return { kind: 'replace', node: unbound, outdated, hasNoProcess: true };
   }
   const node = findStrandedNode(observed, rollout);
   return node && { kind: 'replace', node, outdated, isOnlyStored: true };

@@ -1,0 +1,49 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { annotations } from '../object-names.ts';
+import { usesVolume } from '../specs/volumes.ts';
+import { World } from '../testing/world.ts';
+
+const { PersistentVolumeClaim, Pod } = resourceTypes;
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+
+/** Turns persistence on, lets all pods end, and turns it off while the new pods have no host. */
+async function undoPersistence(world: World, phase: 'Pending' | 'Bound'): Promise<void> {
+  const { kubernetes } = world;
+  world.create({ replicationFactor: 3 });
+  await world.settle();
+  for (const host of kubernetes.zones.keys()) kubernetes.fullHosts.add(host);
+  world.editSpec({ persistence });
+  await world.settle();
+  for (const { metadata } of world.list(Pod)) kubernetes.removePod(metadata.name);
+  await world.passMinutes(1);
+  for (const { metadata } of world.list(PersistentVolumeClaim)) {
+    world.edit(
+      PersistentVolumeClaim,
+      metadata.name,
+      (one) => ({ ...one, status: { phase } }),
+      'status',
+    );
+  }
+  world.editSpec({ persistence: undefined });
+  await world.passMinutes(1);
+}
+
+describe('persistence that is turned off while no pod can start', () => {
+  it("doesn't wait for claims that never had a volume", async () => {
+    await using world = await World.start();
+    await undoPersistence(world, 'Pending');
+    expect(world.list(Pod).filter(({ spec }) => usesVolume(spec))).to.have.length(0);
+    world.kubernetes.fullHosts.clear();
+    world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+    await world.passMinutes(2);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
+  it('keeps the pods of claims with volumes', async () => {
+    await using world = await World.start();
+    await undoPersistence(world, 'Bound');
+    expect(world.list(Pod).filter(({ spec }) => usesVolume(spec))).to.have.length(3);
+  });
+});
