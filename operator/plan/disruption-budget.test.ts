@@ -27,7 +27,7 @@ describe('the evictions that Kubernetes computes from the budget', () => {
     world.editSpec({ nodes: 3 });
     await world.passMinutes(1);
     expect(world.list(Pod)).to.have.length(6);
-    expect(countAllowed()).to.equal(1);
+    expect([countAllowed(), listExempt()]).to.deep.equal([1, []]);
     world.kubernetes.cutOffFollowers.add('demo-1');
     await world.settle();
     expect(countAllowed()).to.equal(0);

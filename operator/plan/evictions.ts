@@ -16,7 +16,7 @@ import { isNewCluster } from './current-assignments.ts';
 import { cutOffText, findCutOffNodes } from './cut-off-nodes.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
 import { holdsOnlyCopy } from './plan-replacement.ts';
-import { isReady, mayRun } from './pod-health.ts';
+import { isReady, isTerminating, mayRun } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 import { findStalledNodes } from './stalled-nodes.ts';
@@ -46,11 +46,15 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   if (shards.length > 0) return { maxUnavailable: 0, blockers: [], shards, protectsUnready: true };
   const expected = podNodes(observed, podsMax);
   const evictions = planEvictionsOfNodes(context, expected);
-  // Each ready pod that Kubernetes doesn't expect would allow one more eviction. Every other pod counts too, because it can get ready,
-  // and so does a missing one that the StatefulSet can have created again.
+  // Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready.
+  // Before the StatefulSet shrinks, it can also have replaced a pod that the cache shows as ending or missing.
+  // Afterwards an ending pod must return to the budget: only that change lets Kubernetes notice the new size.
   const replicas = Number(observed.statefulSet?.spec?.['replicas'] ?? 0);
   const surplus = observed.nodes
-    .filter(({ pod, ordinal }) => pod !== undefined || (ordinal >= podsMax && ordinal < replicas))
+    .filter(
+      ({ pod, ordinal }) =>
+        (pod !== undefined && !isTerminating(pod)) || (ordinal >= podsMax && ordinal < replicas),
+    )
     .filter((node) => !expected.includes(node))
     // The StatefulSet shrinks even if a later read shows that a Lease was deleted meanwhile.
     .filter((node) => node.ordinal >= podsMax || !isNodeNeeded(observed, node))
