@@ -75,8 +75,12 @@ describe('a cluster whose memory is full', function fullCluster() {
     const of = ['rdb', '-n', cluster.namespace, cluster.name];
     await kubectl('patch', ...of, '--type=merge', '--patch', patch);
     await kubectl('wait', ...of, '--for=condition=ConfigurationValid=False', '--timeout=60s');
-    const conditions = await kubectl('get', ...of, '-o', 'jsonpath={.status.conditions}');
-    expect(conditions).to.match(/from 308Mi to 125Mi, and the data needs \d+Mi/);
+    const readConditions = () => kubectl('get', ...of, '-o', 'jsonpath={.status.conditions}');
+    // Until all nodes have answered, the operator refuses the limit without a figure.
+    await waitUntil('the operator has measured the data', rolledMs, async () => {
+      return !(await readConditions()).includes('has not measured the data yet');
+    });
+    expect(await readConditions()).to.match(/from 308Mi to 125Mi, and the data needs \d+Mi/);
     expect(await memoryLimits()).to.deep.equal(['768Mi', '768Mi', '768Mi']);
   });
 
