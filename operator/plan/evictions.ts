@@ -47,8 +47,8 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   const expected = podNodes(observed, podsMax);
   const evictions = planEvictionsOfNodes(context, expected);
   // Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready.
-  // Before the StatefulSet shrinks, it can also have replaced a pod that the cache shows as ending or missing.
-  // Afterwards an ending pod must return to the budget: only that change lets Kubernetes notice the new size.
+  // Until the StatefulSet has shrunk, ending and missing pods count too, because they can already have ready successors.
+  // After that they must not: Kubernetes only notices the new size when the budget changes again.
   const replicas = Number(observed.statefulSet?.spec?.['replicas'] ?? 0);
   const surplus = observed.nodes
     .filter(

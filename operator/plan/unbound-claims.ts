@@ -1,4 +1,4 @@
-/** A claim that never got a volume has no data, for example with a mistyped StorageClass. Nobody must wait for it. */
+/** A claim that never got a volume has no data, for example with a mistyped StorageClass. The operator need not wait for it. */
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { nodeOfClaim } from '../specs/volumes.ts';
