@@ -57,13 +57,18 @@ describe('the test cluster', () => {
     return (await tryCommand(words)).code === 0;
   }
 
-  /** Returns the answer of the Service `greet` to a pod. Hosts learn of new endpoints a moment after a pod is Ready. */
+  /**
+   * Returns the answer of the Service `greet` to a pod. Each host learns of a Service and of its
+   * endpoints a moment after the API server. Until then, the name is unknown, the address has no
+   * route, or the host rejects the connection.
+   */
   async function askService(from: string, name: string): Promise<string> {
     const script = `
       const end = Date.now() + 10_000;
       const ask = () => fetch('http://${name}:${port}').then((answer) => answer.text());
+      const tooEarly = ['ENOTFOUND', 'EHOSTUNREACH', 'ECONNREFUSED'];
       const retry = (error) => {
-        if (error.cause?.code !== 'ECONNREFUSED' || Date.now() > end) throw error;
+        if (!tooEarly.includes(error.cause?.code) || Date.now() > end) throw error;
         return new Promise((resolve) => setTimeout(resolve, 100)).then(ask).catch(retry);
       };
       ask().catch(retry).then(console.log);`;
