@@ -49,7 +49,7 @@ import { ensurePeerSecret } from './ensure-peer-secret.ts';
 import { manageVolumes } from './manage-volumes.ts';
 import { markClaims } from './mark-claims.ts';
 import { countPods, deleteNodeLeases } from './release-nodes.ts';
-import { reloadNodes } from './reload-loss.ts';
+import { reloadNodes } from './reload-nodes.ts';
 
 export async function provisionObjects(context: Context, view: View): Promise<void> {
   const { cluster, findings, observed, resolved } = context;

@@ -2,24 +2,19 @@
  * A cache is never enough to give up data. Before each write, the operator reads the shard Lease,
  * the node Leases and the pods from the API server, in this order. Then it decides again.
  */
-import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import type { Lease, LeaseAdmin } from '@r-db/leases/lease-store.ts';
-import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
+import type { Lease } from '@r-db/leases/lease-store.ts';
 import {
   formatShardLease,
   listHolders,
-  type Member,
-  nodeLeaseName,
-  parseNodeLease,
   parseShardLease,
   type ShardLeaseContent,
 } from '@r-db/proto/leases.ts';
 import { recordRefusal } from '../apply-object.ts';
-import type { Pod } from '../kubernetes-objects.ts';
 import { ApiError } from '../object-api.ts';
-import type { Observed, ObservedNode } from '../observe-cluster.ts';
+import type { Observed } from '../observe-cluster.ts';
 import { type Loss, lossOf } from '../plan/lost-shards.ts';
 import type { Context } from '../reconcile-context.ts';
+import { readLease, reloadNodes } from './reload-nodes.ts';
 
 export interface ConfirmedLoss {
   readonly lease: Lease;
@@ -65,37 +60,4 @@ export async function writeShard(
   }
   recordRefusal(context, `Lease ${lease.name}`, new ApiError('Forbidden', outcome.message));
   return false;
-}
-
-/** Returns the observed state, with the Leases and pods that the nodes of these members have at the API server. */
-export async function reloadNodes(context: Context, members: readonly Member[]): Promise<Observed> {
-  const { observed } = context;
-  const names = new Set(members.map(({ node }) => node));
-  const nodes: ObservedNode[] = [];
-  for (const old of observed.nodes) {
-    nodes.push(names.has(old.name) ? await reloadNode(context, old) : old);
-  }
-  return { ...observed, nodes };
-}
-
-async function reloadNode({ cluster, tools }: Context, old: ObservedNode): Promise<ObservedNode> {
-  const { namespace, name } = cluster.metadata;
-  const lease = await readLease(tools.leases(namespace), nodeLeaseName(name, old.ordinal));
-  const parsed = lease && parseNodeLease(lease);
-  const pod = await tools.api.get(resourceTypes.Pod, { namespace, name: old.name });
-  return {
-    ...old,
-    pod: pod as Pod | undefined,
-    lease: lease && { lease, content: parsed?.ok ? parsed.content : undefined },
-  };
-}
-
-export async function readLease(store: LeaseAdmin, name: string) {
-  try {
-    return await store.get(name);
-  } catch (error) {
-    if (!(error instanceof LeaseStoreError)) throw error;
-    const code = error.code === 'Forbidden' ? 'Forbidden' : 'Unavailable';
-    throw new ApiError(code, error.message, { cause: error });
-  }
 }

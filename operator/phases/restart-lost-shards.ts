@@ -16,7 +16,8 @@ import { findLosses, type Loss, lossOf } from '../plan/lost-shards.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
-import { readLease, reloadLoss, writeShard } from './reload-loss.ts';
+import { reloadLoss, writeShard } from './reload-loss.ts';
+import { readLease } from './reload-nodes.ts';
 
 export async function restartLostShards(context: Context): Promise<void> {
   const { observed, findings, tools, nowMs } = context;
