@@ -44,22 +44,25 @@ export function planEvictions(context: Context, podsMax = Infinity): Evictions {
   const { observed } = context;
   const shards = findShardsWithoutLease(observed);
   if (shards.length > 0) return { maxUnavailable: 0, blockers: [], shards, protectsUnready: true };
+  const evictions = planEvictionsOfNodes(context, podNodes(observed, podsMax));
+  const exempt = new Set([...(evictions.exempt ?? []), ...findSurplusNodes(observed, podsMax)]);
+  return { ...evictions, exempt: [...exempt] };
+}
+
+/** Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready. */
+function findSurplusNodes(observed: Observed, podsMax: number): string[] {
   const expected = podNodes(observed, podsMax);
-  const evictions = planEvictionsOfNodes(context, expected);
-  // Each ready pod that Kubernetes doesn't expect would allow one more eviction. A starting pod counts too, because it can get ready.
+  const replicas = Number(observed.statefulSet?.spec?.['replicas'] ?? 0);
   // Until the StatefulSet has shrunk, ending and missing pods count too, because they can already have ready successors.
   // After that they must not: Kubernetes only notices the new size when the budget changes again.
-  const replicas = Number(observed.statefulSet?.spec?.['replicas'] ?? 0);
-  const surplus = observed.nodes
-    .filter(
-      ({ pod, ordinal }) =>
-        (pod !== undefined && !isTerminating(pod)) || (ordinal >= podsMax && ordinal < replicas),
-    )
-    .filter((node) => !expected.includes(node))
-    // The StatefulSet shrinks even if a later read shows that a Lease was deleted meanwhile.
-    .filter((node) => node.ordinal >= podsMax || !isNodeNeeded(observed, node))
+  const mayBeReady = ({ pod, ordinal }: ObservedNode): boolean =>
+    (pod !== undefined && !isTerminating(pod)) || (ordinal >= podsMax && ordinal < replicas);
+  // The StatefulSet shrinks even if a later read shows that a Lease was deleted meanwhile.
+  const willGo = (node: ObservedNode): boolean =>
+    node.ordinal >= podsMax || !isNodeNeeded(observed, node);
+  return observed.nodes
+    .filter((node) => !expected.includes(node) && mayBeReady(node) && willGo(node))
     .map(({ name }) => name);
-  return { ...evictions, exempt: [...new Set([...(evictions.exempt ?? []), ...surplus])] };
 }
 
 /**
