@@ -15,6 +15,7 @@ import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
+import { lacksShardLease } from '../plan/missing-leases.ts';
 import { isReady, mayRun } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildRole } from '../specs/rbac.ts';
@@ -71,7 +72,7 @@ export async function hibernate(context: Context, view: View): Promise<boolean> 
 async function needLeasesRepair(context: Context): Promise<boolean> {
   const { observed, findings } = context;
   if (observed.statefulSet?.spec?.['replicas'] === 0) return false;
-  if (observed.shards.size < observed.shardCount) {
+  if (lacksShardLease(observed)) {
     // Nodes that are cut off never report the loss, and a hibernation is their repair.
     return observed.nodes.some(({ pod }) => isReady(pod)) && findCutOffNodes(context).length === 0;
   }

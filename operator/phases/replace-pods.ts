@@ -6,6 +6,7 @@
 import { annotationOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
+import { lacksShardLease } from '../plan/missing-leases.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
 import { isReady, mayRunNode } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -53,7 +54,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const hasProcess = findings.replacement.hasNoProcess !== true;
   const mustSurvive = hasProcess && !accepted && !isStored && toMount === undefined;
   // The pod can have the only copy of a shard without a Lease, even if its node is paused or cut off.
-  if (mustSurvive && mayRunNode(pod) && observed.shards.size < observed.shardCount) return;
+  if (mustSurvive && mayRunNode(pod) && lacksShardLease(observed)) return;
   if (mustSurvive && !(await confirmSurvival(context, name))) return;
   await recreatePod(context, pod, {
     reason: 'ReplacingNode',

@@ -7,6 +7,7 @@ import type { PodTemplate } from '../specs/pod-template.ts';
 import { needsSeedInConfigMap } from '../specs/settings-mounts.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { hasDeletedClaim } from './deleted-claims.ts';
+import { lacksShardLease } from './missing-leases.ts';
 import { cannotStartNode, isNodeCrashing, isReady, isTerminating } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf, findUnderReplicated, runsEligible } from './serving-copies.ts';
@@ -121,7 +122,7 @@ function planSuccessor(observed: Observed, rollout: Rollout): Replacement | unde
   const losesStoredCopy = (node: ObservedNode): boolean =>
     usesVolume(node.pod?.spec) &&
     !keepsVolume(observed, node, template) &&
-    (observed.shards.size < observed.shardCount || holdsCopy(observed, node.name));
+    (lacksShardLease(observed) || holdsCopy(observed, node.name));
   const node = outdated.find((one) => isStuck(one) && !losesStoredCopy(one));
   return node && { kind: 'replace', node, outdated: names, hasNoProcess: true };
 }
@@ -232,7 +233,7 @@ function findStrandedNode(observed: Observed, { template, outdated, fresh }: Rol
     : affected.filter((node) => isStranded(node) && (!hasStarted(node) || isLoading(node)));
   // New pods aren't ready before the missing Leases are back, and these can wait for any volume.
   const isNeeded = ({ name }: ObservedNode): boolean =>
-    observed.shards.size < observed.shardCount || !isSpare(observed, name);
+    lacksShardLease(observed) || !isSpare(observed, name);
   return stranded.find((node) => isNeeded(node) && !runsEligible(observed, node));
 }
 

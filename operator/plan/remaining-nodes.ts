@@ -1,6 +1,7 @@
 /** A leaving node serves clients until its pod goes. That can take long, and never happens if its data fits nowhere. */
 import { listHolders, type ShardLeaseContent } from '@r-db/proto/leases.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
+import { lacksShardLease } from './missing-leases.ts';
 
 /** The nodes that stay, and the leaving ones that still have a pod or need one. */
 export function remainingNodes(observed: Observed): ObservedNode[] {
@@ -17,12 +18,9 @@ export function neededNodes(observed: Observed): ObservedNode[] {
 }
 
 /** True if a shard Lease names the node. Also true if a Lease is missing or can't be parsed. */
-export function isNamed(
-  { shards, shardCount }: Pick<Observed, 'shards' | 'shardCount'>,
-  node: string,
-): boolean {
-  if (shards.size < shardCount) return true;
-  return [...shards.values()].some(
+export function isNamed(observed: Pick<Observed, 'shards' | 'shardCount'>, node: string): boolean {
+  if (lacksShardLease(observed)) return true;
+  return [...observed.shards.values()].some(
     ({ content }) => content === undefined || nodesIn(content).includes(node),
   );
 }

@@ -6,6 +6,7 @@ import { type Member, sameMember } from '@r-db/proto/leases.ts';
 import { type Observed, type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { Resolved } from '../resolve-spec.ts';
 import { minInSync, settingIn } from '../specs/config-map.ts';
+import { lacksShardLease } from './missing-leases.ts';
 import { isReady, mayRunNode, passesProbe } from './pod-health.ts';
 
 export interface Copies {
@@ -110,10 +111,9 @@ export function runsEligible({ shards }: Observed, { pod, lease }: ObservedNode)
 
 /** True if all shards have a leader, and all nodes that stay are ready. */
 export function allNodesServe(observed: Observed): boolean {
-  const { shards, shardCount } = observed;
-  const isLed = [...shards.values()].every(({ content }) => content?.leader !== undefined);
+  const isLed = [...observed.shards.values()].every(({ content }) => content?.leader !== undefined);
   return (
-    shards.size >= shardCount && isLed && stayingNodes(observed).every(({ pod }) => isReady(pod))
+    !lacksShardLease(observed) && isLed && stayingNodes(observed).every(({ pod }) => isReady(pod))
   );
 }
 

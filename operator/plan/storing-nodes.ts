@@ -3,17 +3,18 @@ import { nodeName, ordinalOf } from '../object-names.ts';
 import type { Observed } from '../observe-cluster.ts';
 import { isOwnClaim, keptClaims, nodeOfClaim } from '../specs/volumes.ts';
 import { wantedNodes } from '../wanted-nodes.ts';
+import { lacksShardLease } from './missing-leases.ts';
 import { isNamed } from './remaining-nodes.ts';
 
 /** Returns the ordinals of the leaving nodes whose volumes are still needed. */
 export function findStoringOrdinals(
   observed: Pick<Observed, 'cluster' | 'claims' | 'shardCount' | 'shards' | 'statefulSet'>,
 ): number[] {
-  const { cluster, claims, shards, shardCount, statefulSet } = observed;
+  const { cluster, claims, statefulSet } = observed;
   const { name } = cluster.metadata;
   // Without shard Leases, only a StatefulSet with pods shows which nodes have already left.
   const pods = Number(statefulSet?.spec?.['replicas'] ?? 0);
-  const end = shards.size < shardCount && pods > 0 ? pods : Number.POSITIVE_INFINITY;
+  const end = lacksShardLease(observed) && pods > 0 ? pods : Number.POSITIVE_INFINITY;
   // Restored Leases can lack such a node. After a hibernation, it must first report its volume.
   const isStopped = statefulSet !== undefined && pods === 0;
   return keptClaims(claims)
