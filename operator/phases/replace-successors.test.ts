@@ -66,6 +66,35 @@ describe('a rollout while the pod with the last copy ends', () => {
   });
 });
 
+describe('a wrong template that is undone while the pod with the last copy ends', () => {
+  for (const restartCount of [0, 1]) {
+    it(`leaves the pod without a host, after ${restartCount} restarts of the ending node`, async () => {
+      await using world = await World.start();
+      const { kubernetes } = world;
+      world.create({ nodes: 2, replicationFactor: 2 });
+      await world.settle();
+      for (const host of kubernetes.zones.keys()) kubernetes.fullHosts.add(host);
+      world.editSpec({ scheduling: { nodeSelector: { pool: 'typo' } } });
+      await world.settle();
+      const [last, stuck] = ['demo-0', 'demo-1'];
+      expect(world.get(Pod, stuck).spec).to.have.property('nodeSelector');
+      endSlowly(world, last);
+      // A node that shuts down fails its probe, but continues to serve.
+      kubernetes.unresolved.add(last);
+      await world.settle();
+      const containerStatuses = [{ name: 'node', restartCount, state: { running: {} } }];
+      const change = (pod: KubernetesObject) => ({
+        ...pod,
+        status: { ...pod.status, containerStatuses },
+      });
+      world.edit(Pod, last, change, 'status');
+      world.editSpec({ scheduling: undefined });
+      await world.settle();
+      expect(world.get(Pod, stuck).spec).not.to.have.property('nodeSelector');
+    });
+  }
+});
+
 describe('a rollout while another pod ends', () => {
   const changes = {
     'whose claim was deleted': (world: World) => {

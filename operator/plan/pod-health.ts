@@ -55,10 +55,10 @@ export function cannotStartNode({ status }: Pod): boolean {
   return failingReasons.has(container?.state?.waiting?.reason ?? '');
 }
 
-/** True if the process of the node has ended in this pod, and no later one is ready. */
+/** True if the process of the node has ended in this pod, and no later one is ready. An ending node is never ready, so it doesn't count. */
 export function isNodeCrashing(pod: Pod): boolean {
   const container = pod.status?.containerStatuses?.find(({ name }) => name === nodeContainer);
-  return (container?.restartCount ?? 0) > 0 && !passesProbe(pod);
+  return (container?.restartCount ?? 0) > 0 && !passesProbe(pod) && !isTerminating(pod);
 }
 
 export function mountsSecret(pod: Pod, secretName: string): boolean {
