@@ -129,6 +129,12 @@ export const certificateEarlyMsMax = 10_000;
 /** Length of `tls.crt` and `ca.crt`. Nodes ignore longer files (`configurationFileBytesMax`), so the operator must report them. */
 export const certificateFileBytesMax = 512 * 1024;
 
+/** Length of a private key other than RSA, in the format DER. The longest usual one, ECDSA with P-521, has 241 bytes. */
+export const shortKeyBytesMax = 512;
+
+/** Blocks of `tls.key` other than certificates. A usual file has the key, and perhaps its parameters. */
+export const keyBlocksMax = 4;
+
 if (watchSilenceMsMax < 2 * 60_000) throw new Error('a watch must outlast two bookmarks');
 if (watchDurationSecondsMin > watchDurationSecondsMax) throw new Error('empty range');
 if (retryFirstMsDefault > retryLastMsDefault) throw new Error('retries must not become faster');

@@ -6,7 +6,12 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { certificateEarlyMsMax, certificateFileBytesMax } from './limits.ts';
+import {
+  certificateEarlyMsMax,
+  certificateFileBytesMax,
+  keyBlocksMax,
+  shortKeyBytesMax,
+} from './limits.ts';
 
 /** The entries `tls.crt` and `tls.key`, in the format PEM. */
 export interface KeyPair {
@@ -14,9 +19,16 @@ export interface KeyPair {
   readonly key: string;
 }
 
+/** A block in the format PEM after its `BEGIN`. It has no header, and no empty line that would end one. */
+const pemContent = /^[A-Z ]+-----[ \t\r]*\n((?:[A-Za-z0-9+/=]+[ \t\r]*\n)+)-----END /;
+/** The start of an RSA key in hex: a version, and then the modulus (PKCS #1) or the algorithm (PKCS #8). */
+const rsaStart = /^3082.{4}02010[01](?:0282|30[0-7].06092a864886f70d0101(?:01|0a))/;
+
 export function findKeyPairProblem({ certificate, key }: KeyPair): string | undefined {
   try {
     const [own] = parseCertificates(certificate);
+    const problem = findKeyKindProblem(key);
+    if (problem !== undefined) return problem;
     if (!own.checkPrivateKey(createPrivateKey(key))) {
       return 'has a tls.key that does not belong to tls.crt';
     }
@@ -25,6 +37,27 @@ export function findKeyPairProblem({ certificate, key }: KeyPair): string | unde
   } catch (error) {
     return `has no valid certificate: ${(error as Error).message}`;
   }
+}
+
+/**
+ * Call it before OpenSSL reads a key. For all kinds but RSA, OpenSSL then computes the public key.
+ * With a long key that takes minutes, during which the operator serves no tenant.
+ */
+export function findKeyKindProblem(key: string): string | undefined {
+  // OpenSSL also finds keys under other labels, such as `DSA PARAMETERS`.
+  const [, ...blocks] = key.split('-----BEGIN ');
+  const others = blocks.filter((block) => !block.startsWith('CERTIFICATE-----'));
+  const isValid = others.length > 0 && others.length <= keyBlocksMax && others.every(isCheapBlock);
+  return isValid
+    ? undefined
+    : 'has no valid tls.key: expected one RSA, ECDSA or EdDSA key in the format PEM, without a password';
+}
+
+function isCheapBlock(block: string): boolean {
+  const content = pemContent.exec(block)?.[1];
+  if (content === undefined) return false;
+  const der = Buffer.from(content, 'base64');
+  return der.length <= shortKeyBytesMax || rsaStart.test(der.toString('hex', 0, 32));
 }
 
 /**

@@ -55,6 +55,10 @@ describe('TLS certificates of a cluster', () => {
     putSecret({ ...authority.issue('demo'), key: authority.key });
     await world.settle();
     expect(problem()).to.equal('Secret demo-tls has a tls.key that does not belong to tls.crt');
+    const longKey = `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(800)}\n-----END PRIVATE KEY-----`;
+    putSecret({ ...authority.issue('demo'), key: longKey });
+    await world.settle();
+    expect(problem()).to.match(/^Secret demo-tls has no valid tls.key: expected one RSA/);
     expect(mounted()).to.equal(undefined);
     putSecret(authority.issue('demo'));
     await world.settle();

@@ -1,0 +1,46 @@
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { findKeyKindProblem } from './tls-secret.ts';
+
+const toPem = (label: string, der: Buffer): string =>
+  `-----BEGIN ${label}-----\n${der.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
+const toDer = (key: KeyObject): Buffer => key.export({ type: 'pkcs8', format: 'der' });
+
+describe('the kind of a private key', () => {
+  const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
+  const ec = generateKeyPairSync('ec', { namedCurve: 'secp521r1' }).privateKey;
+
+  it('can be any that TLS 1.3 uses, in all usual formats', () => {
+    const others = [
+      generateKeyPairSync('rsa-pss', { modulusLength: 2048 }).privateKey,
+      generateKeyPairSync('ed448').privateKey,
+    ];
+    const texts = [
+      ...[rsa, ec, ...others].map((key) => toPem('PRIVATE KEY', toDer(key))),
+      String(rsa.export({ type: 'pkcs1', format: 'pem' })),
+      String(ec.export({ type: 'sec1', format: 'pem' })),
+    ];
+    const parameters = toPem('EC PARAMETERS', Buffer.from('06052b81040023', 'hex'));
+    for (const text of texts) {
+      const variants = [text.trim(), text.replaceAll('\n', '\r\n'), `Note\n${parameters}${text}`];
+      for (const variant of variants) expect(findKeyKindProblem(variant)).to.equal(undefined);
+    }
+  });
+
+  it("can't be one for which OpenSSL computes for an unbounded time", () => {
+    const dsa = toDer(
+      generateKeyPairSync('dsa', { modulusLength: 2048, divisorLength: 256 }).privateKey,
+    );
+    const plain = toPem('PRIVATE KEY', dsa);
+    const texts = [
+      plain,
+      // OpenSSL ignores the label, a short header, and blocks that it can't read.
+      toPem('RSA PRIVATE KEY', dsa),
+      toPem('DSA PARAMETERS', dsa) + toPem('PRIVATE KEY', toDer(ec)),
+      plain.replace('-----\n', `-----\n${toDer(rsa).toString('base64', 0, 6)}\n\n`),
+      toPem('PRIVATE KEY', toDer(rsa).subarray(0, 600)) + plain,
+    ];
+    for (const text of texts) expect(findKeyKindProblem(text)).to.match(/RSA, ECDSA or EdDSA/);
+  });
+});
