@@ -3,6 +3,7 @@ import { describe, it } from 'mocha';
 import { BoundedJson, OversizedObject } from './bounded-json.ts';
 import { kubeconfigTextConnection } from './kubeconfig.ts';
 import { KubernetesClient } from './kubernetes-client.ts';
+import { jsonDepthMax } from './limits.ts';
 import { resourceTypes } from './resources.ts';
 import { FakeApi } from './testing/fake-api.ts';
 
@@ -35,6 +36,16 @@ describe('bounded JSON', () => {
       const parsed = parseList(JSON.stringify(list, null, chunkBytes % 2), chunkBytes);
       expect(parsed).to.deep.equal({ ...list, items: [small, ...rests, small] });
     }
+  });
+
+  it('replaces an object with too many levels, even a short one', () => {
+    const parseNested = (levels: number) => {
+      const parser = new BoundedJson('whole', { bytesMax: 1_000_000 });
+      parser.addChunk(Buffer.from(`{"a":${'['.repeat(levels - 1)}${']'.repeat(levels - 1)}}`));
+      return parser.finishText();
+    };
+    expect(parseNested(jsonDepthMax)).to.have.property('a');
+    expect(parseNested(jsonDepthMax + 1)).to.be.instanceOf(OversizedObject);
   });
 
   it('never returns a part of a list', () => {

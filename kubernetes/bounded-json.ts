@@ -4,13 +4,13 @@
  * The limit of etcd is no protection. JSON needs six bytes for each `<`, and each `{}` takes more
  * than fifty bytes of memory. So the size must be known before `JSON.parse` runs.
  */
-import { jsonEntryBytes, jsonKeyBytesMax, watchLineBytesMax } from './limits.ts';
+import { jsonDepthMax, jsonEntryBytes, jsonKeyBytesMax, watchLineBytesMax } from './limits.ts';
 
 /** Keys from the outside to a value. The key of each element of an array is empty. */
 type Path = readonly string[];
 
 export interface ObjectBound {
-  /** Bytes of the JSON text, plus `jsonEntryBytes` for each field and element. */
+  /** Bytes of the JSON text, plus `jsonEntryBytes` for each field and element. An object with more than `jsonDepthMax` levels is above any bound. */
   readonly bytesMax: number;
   /** Strings that an `OversizedObject` keeps in addition to its identity. */
   readonly keptFields?: readonly Path[];
@@ -101,7 +101,8 @@ export class BoundedJson {
 
   #startEntry(): void {
     this.#keptPath = undefined;
-    if (this.#object !== undefined) this.#object.bytes += jsonEntryBytes;
+    if (this.#object === undefined) return;
+    this.#object.bytes += this.#path.length > jsonDepthMax ? Infinity : jsonEntryBytes;
   }
 
   /** Returns the position of the closing quote, or the end of the chunk. */

@@ -40,6 +40,8 @@ export interface InformerOptions<T> {
   readonly selection?: Selection;
   /** Each larger object is kept and reported as an `OversizedObject`. The default is no bound. */
   readonly objectBound?: ObjectBound | undefined;
+  /** Time for a list with `objectBound`. Default: `boundedListTimeoutMs`. */
+  readonly listTimeoutMs?: number;
   /**
    * Called for each change. It must not throw: an exception ends the process, because it is a bug.
    */
@@ -133,10 +135,10 @@ export class Informer<T extends KubernetesObject> implements AsyncDisposable {
   }
 
   async #listObjects(): Promise<void> {
-    const { client, resource, selection = {}, objectBound } = this.#options;
+    const { client, resource, selection = {}, objectBound, listTimeoutMs } = this.#options;
     const { signal } = this.#stop;
     const options = objectBound
-      ? { signal, objectBound, timeoutMs: boundedListTimeoutMs }
+      ? { signal, objectBound, timeoutMs: listTimeoutMs ?? boundedListTimeoutMs }
       : { signal };
     const { items, resourceVersion } = await client.list<T>(resource, selection, options);
     if (signal.aborted) return;

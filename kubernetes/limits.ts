@@ -17,6 +17,9 @@ export const watchLineBytesMax = 4 * 1024 * 1024;
 /** Added to the size of a bounded object for each field and element, which all need memory. */
 export const jsonEntryBytes = 16;
 
+/** Levels of a bounded object. Usual ones have about 20. Kubernetes allows 10,000, but `JSON.stringify` and `postMessage` then overflow the stack. */
+export const jsonDepthMax = 256;
+
 /** Bytes of a key that `BoundedJson` compares. The keys that it looks for are shorter. */
 export const jsonKeyBytesMax = 32;
 

@@ -5,7 +5,7 @@
 import { annotationNames } from '@r-db/proto/leases.ts';
 import { expect } from 'chai';
 import { beforeEach, describe, it } from 'mocha';
-import { EventLog, newShardLease, shardSelector } from './contract-tools.ts';
+import { EventLog, newShardLease, nextShardName, shardSelector } from './contract-tools.ts';
 import type { Lease, LeaseAdmin, UpdateOutcome } from './lease-store.ts';
 import type { ContractStore } from './lease-store-contract.ts';
 
@@ -44,9 +44,9 @@ export interface ContractFaults {
 /** For updates that must time out. The time is short, because some stores need real time for it. */
 const shortTimeout = { timeoutMs: 60 };
 
-export function describeFaults(context: () => ContractStore, prefix: string): void {
+export function describeFaults(context: () => ContractStore): void {
   describe('with faults', () => {
-    const name = `${prefix}-shard-faults`;
+    const name = nextShardName();
     let store: LeaseAdmin;
     let other: LeaseAdmin;
     let faults: ContractFaults;
@@ -136,8 +136,8 @@ export function describeFaults(context: () => ContractStore, prefix: string): vo
     });
 
     it('heals a watch and reports what was changed, deleted and created again meanwhile', async () => {
-      const gone = await other.create(newShardLease(`${name}-gone`));
-      const replaced = await other.create(newShardLease(`${name}-replaced`));
+      const gone = await other.create(newShardLease(nextShardName()));
+      const replaced = await other.create(newShardLease(nextShardName()));
       const events = new EventLog();
       await using watch = store.watch(shardSelector, events.push);
       await watch.ready;
@@ -146,7 +146,7 @@ export function describeFaults(context: () => ContractStore, prefix: string): vo
       await other.delete(gone.name, gone.uid);
       await other.delete(replaced.name, replaced.uid);
       const young = await other.create(newShardLease(replaced.name));
-      const newcomer = await other.create(newShardLease(`${name}-new`));
+      const newcomer = await other.create(newShardLease(nextShardName()));
       await cut.heal();
       await events.until((event) => event.lease.uid === newcomer.uid);
       await events.until((event) => event.lease.uid === young.uid);

@@ -1,9 +1,14 @@
 /** Helpers of the contract tests. */
-import { annotationNames, leaseLabels, leaseSelector } from '@r-db/proto/leases.ts';
+import { annotationNames, leaseLabels, leaseSelector, shardLeaseName } from '@r-db/proto/leases.ts';
 import type { LeaseEvent, NewLease } from './lease-store.ts';
 
-export const contractCluster = 'contract';
+const contractCluster = 'demo';
 export const shardSelector = leaseSelector(contractCluster, 'Shard');
+
+let shards = 0;
+
+/** Returns a name that no other test uses. */
+export const nextShardName = (): string => shardLeaseName(contractCluster, shards++);
 
 export function newShardLease(name: string): NewLease {
   return {

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, it } from 'mocha';
 import { EventLog, newShardLease, shardSelector } from './contract-tools.ts';
 import { KubernetesLeases } from './kubernetes-leases.ts';
 import { leaseStoreContract } from './lease-store-contract.ts';
-import { leaseOf } from './raw-lease.ts';
+import { leaseOf, newRaw } from './raw-lease.ts';
 import { fakeApiFaults } from './testing/fake-api-faults.ts';
 
 const namespace = 'default';
@@ -102,6 +102,46 @@ describe('Leases in Kubernetes', () => {
     const outcome = await store.update(lease, { spec: { leaseTransitions: -1 } });
     expect(outcome).to.include({ kind: 'refused', reason: 'Invalid' });
     expect(outcome.kind === 'refused' && outcome.message).to.contain('spec.leaseTransitions');
+  });
+
+  const nested = (levels: number): Json => (levels === 0 ? {} : { 'f:a': nested(levels - 1) });
+  const burdens: Record<string, Json> = {
+    nothing: {},
+    'deep fields': nested(1_000),
+    'more than a line of a watch': { 'f:a': 'x'.repeat(5 * 1024 ** 2) },
+  };
+  const createWith = (name: string, fieldsV1: Json) => {
+    const raw = newRaw(newShardLease(name), namespace) as { metadata: object };
+    const object = { ...raw, metadata: { ...raw.metadata, managedFields: [{ fieldsV1 }] } };
+    api.objects.create(resourceTypes.Lease, namespace, object as Json);
+  };
+
+  for (const [what, burden] of Object.entries(burdens)) {
+    it(`leave out Leases of other clusters that have their labels and ${what}`, async () => {
+      createWith('other-shard-0', burden);
+      const events = new EventLog();
+      const names: string[] = [];
+      await using watch = store.watch(shardSelector, (event) => {
+        names.push(event.lease.name);
+        events.push(event);
+      });
+      await watch.ready;
+      createWith('demo-shard-0-shard-1', burden);
+      const own = await store.create(newShardLease('demo-shard-0'));
+      await events.until(({ lease }) => lease.uid === own.uid);
+      expect(names).to.deep.equal([own.name]);
+      expect(await store.list(shardSelector)).to.deep.equal([own]);
+      expect(errors).to.deep.equal([]);
+    });
+  }
+
+  it('report an own Lease that is too large, and never list it as missing', async () => {
+    createWith('demo-shard-0', nested(1_000));
+    await using watch = store.watch(shardSelector, () => errors.push('an event'));
+    await watch.ready;
+    const error = await store.list(shardSelector).catch((one: Error) => one.message);
+    expect(error).to.match(/^Lease demo-shard-0 is too large or too deeply nested/);
+    expect(errors).to.deep.equal([error]);
   });
 
   it('continue to watch after an outage, and report the age', async () => {

@@ -3,7 +3,9 @@
 import { Informer } from '@r-db/kubernetes/informer.ts';
 import type { KubernetesClient } from '@r-db/kubernetes/kubernetes-client.ts';
 import { KubernetesError } from '@r-db/kubernetes/kubernetes-error.ts';
+import { requestTimeoutMs as clientTimeoutMs } from '@r-db/kubernetes/limits.ts';
 import { type KubernetesObject, resourceTypes, selectorOf } from '@r-db/kubernetes/resources.ts';
+import { isForeignLease, leaseBoundOf, requireWholeLease } from './lease-selection.ts';
 import type {
   Deadline,
   Lease,
@@ -79,8 +81,11 @@ export class KubernetesLeases implements LeaseAdmin {
     labels: Readonly<Record<string, string>>,
     deadline?: Deadline,
   ): Promise<readonly Lease[]> {
-    const list = this.#client.list(leaseResource, this.#selection(labels), withDefault(deadline));
-    return (await convertErrors(list)).items.flatMap((raw) => this.#parseOrReport(raw) ?? []);
+    const options = { ...withDefault(deadline), objectBound: leaseBoundOf(labels) };
+    const list = this.#client.list(leaseResource, this.#selection(labels), options);
+    const own = (await convertErrors(list)).items.filter((raw) => !isForeignLease(labels, raw));
+    own.forEach(requireWholeLease);
+    return own.flatMap((raw) => this.#parseOrReport(raw) ?? []);
   }
 
   async update(lease: Lease, change: LeaseChange, deadline?: Deadline): Promise<UpdateOutcome> {
@@ -118,7 +123,11 @@ export class KubernetesLeases implements LeaseAdmin {
       ...this.#options,
       resource: leaseResource,
       selection: this.#selection(labels),
+      objectBound: leaseBoundOf(labels),
+      // A node serves nothing before its first list, so it must soon repeat one that hangs.
+      listTimeoutMs: clientTimeoutMs,
       onEvent: ({ kind, object }) => {
+        if (isForeignLease(labels, object)) return;
         const lease = this.#parseOrReport(object);
         if (lease !== undefined) onEvent({ kind, lease });
       },
@@ -132,8 +141,9 @@ export class KubernetesLeases implements LeaseAdmin {
   /**
    * Parses a Lease. An invalid one is reported and skipped, so that it does not hide the others.
    */
-  #parseOrReport(raw: unknown): Lease | undefined {
+  #parseOrReport(raw: KubernetesObject): Lease | undefined {
     try {
+      requireWholeLease(raw);
       return leaseOf(raw);
     } catch (error) {
       this.#options.onError?.(error instanceof Error ? error : new Error(messageOf(error)));

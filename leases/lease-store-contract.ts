@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { ContractFaults } from './contract-faults.ts';
 import { describeFaults } from './contract-faults.ts';
-import { EventLog, newShardLease, shardSelector } from './contract-tools.ts';
+import { EventLog, newShardLease, nextShardName, shardSelector } from './contract-tools.ts';
 import type { Lease, LeaseAdmin } from './lease-store.ts';
 import { LeaseStoreError } from './lease-store-error.ts';
 
@@ -33,8 +33,6 @@ export interface ContractStore extends AsyncDisposable {
 export interface ContractOptions {
   /** Whether `makeStore` returns stores with faults. */
   readonly faults: boolean;
-  /** Prefix of the Lease names, so that several runs can share a namespace. */
-  readonly prefix?: string;
 }
 
 const absentOwner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'demo', uid: 'f00d' };
@@ -42,19 +40,17 @@ const absentOwner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'demo', uid: 'f
 export function leaseStoreContract(
   name: string,
   makeStore: () => Promise<ContractStore>,
-  { faults, prefix = 'demo' }: ContractOptions,
+  { faults }: ContractOptions,
 ): void {
   describe(`LeaseStore: ${name}`, () => {
     let context: ContractStore;
     let store: LeaseAdmin;
-    let tests = 0;
-    /** A name that no other test uses. */
     let leaseName: string;
 
     beforeEach(async () => {
       context = await makeStore();
       store = context.store;
-      leaseName = `${prefix}-shard-${tests++}`;
+      leaseName = nextShardName();
     });
     afterEach(async () => {
       for (const lease of await context.other.list(shardSelector)) {
@@ -85,12 +81,12 @@ export function leaseStoreContract(
     });
 
     it('lists by labels', async () => {
-      await store.create(newShardLease(`${leaseName}-a`));
-      await store.create(newShardLease(`${leaseName}-b`));
-      const node = newShardLease(`${leaseName}-c`);
+      const first = await store.create(newShardLease(nextShardName()));
+      const second = await store.create(newShardLease(nextShardName()));
+      const node = newShardLease(nextShardName());
       await store.create({ ...node, labels: { ...node.labels, 'rdb.dev/kind': 'Node' } });
       const names = (await store.list(shardSelector)).map((lease) => lease.name);
-      expect(names.sort()).to.deep.equal([`${leaseName}-a`, `${leaseName}-b`]);
+      expect(names).to.have.members([first.name, second.name]);
     });
 
     it('changes only the given fields, and keeps unknown ones', async () => {
@@ -251,7 +247,7 @@ export function leaseStoreContract(
       const events = new EventLog();
       const watch = store.watch(shardSelector, events.push);
       await watch.ready;
-      const node = newShardLease(`${leaseName}-n`);
+      const node = newShardLease(nextShardName());
       const labels = { ...node.labels, 'rdb.dev/kind': 'Node' };
       const stranger = await context.other.create({ ...node, labels });
       const lease = await context.other.create(newShardLease(leaseName));
@@ -275,7 +271,7 @@ export function leaseStoreContract(
       expect((await store.update(lease, {}, { signal })).kind).to.equal('unresolved');
     });
 
-    if (faults) describeFaults(() => context, prefix);
+    if (faults) describeFaults(() => context);
   });
 }
 

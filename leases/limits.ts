@@ -7,6 +7,9 @@
  */
 export const requestTimeoutMs = 5_000;
 
+/** Size of a Lease in a list or a watch, counted as in `ObjectBound`. The operator caches no larger one either. */
+export const leaseBytesMax = 256 * 1024;
+
 /**
  * Changes that the store in memory keeps, so that tests can read old states by lists and watches.
  */

@@ -2,7 +2,9 @@
  * The interface to the API server: objects as plain JSON, and errors classified by what the
  * operator does next.
  */
+
 import { setImmediate } from 'node:timers/promises';
+import { jsonDepthMax } from '@r-db/kubernetes/limits.ts';
 import type { Resource } from '@r-db/kubernetes/resources.ts';
 import type { KubernetesObject, ObjectKey } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
@@ -42,7 +44,7 @@ export class ObjectTooLargeError extends ApiError {
   constructor({ kind }: Resource, name: string) {
     super(
       'Unavailable',
-      `${kind} ${name} is too large, so the operator can't manage its cluster: reduce it to less than ${limits.cachedObjectBytesMax / 1024} KiB (docs/security.md)`,
+      `${kind} ${name} is too large, so the operator can't manage its cluster: reduce it to less than ${limits.cachedObjectBytesMax / 1024} KiB and ${jsonDepthMax} levels (docs/security.md)`,
     );
   }
 }

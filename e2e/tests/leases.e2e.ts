@@ -43,6 +43,6 @@ describe('Leases of a real API server', () => {
       };
     },
     // A real API server can't inject faults. The outage tests cover them.
-    { faults: false, prefix: 'contract' },
+    { faults: false },
   );
 });

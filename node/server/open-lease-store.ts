@@ -2,6 +2,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { portChannel, serveLeases as serveChannel } from '@r-db/leases/channel-store.ts';
 import type { LeaseStore } from '@r-db/leases/lease-store.ts';
+import { channelFrameBytesMax, leaseBytesMax } from '@r-db/leases/limits.ts';
 import type { Settings } from '../config/schema.ts';
 import type { Histograms } from '../runtime/histograms.ts';
 import type { Logger } from '../runtime/log.ts';
@@ -33,6 +34,7 @@ export async function openLeaseStore(
   ]);
   const client = new KubernetesClient({
     connection: inClusterConnection(options.environment),
+    answerBytesMax: { list: channelFrameBytesMax, object: leaseBytesMax },
     onRequest: ({ verb, code, durationSeconds }) =>
       options.kubernetesRequests.observe({ verb, code }, durationSeconds),
   });
