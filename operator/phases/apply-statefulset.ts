@@ -10,6 +10,7 @@ import { limits } from '../limits.ts';
 import { isApiError } from '../object-api.ts';
 import { isOwn } from '../observe-cluster.ts';
 import { findLosses } from '../plan/lost-shards.ts';
+import { lacksShardLease } from '../plan/missing-leases.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { findBlockingNode } from '../plan/plan-replacement.ts';
 import { remainingNodes } from '../plan/remaining-nodes.ts';
@@ -58,7 +59,7 @@ export async function applyStatefulSet(
   const isReplaced =
     known.metadata.deletionTimestamp === undefined && !hasSameClaims(known, wanted);
   if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
-  if (!makesClaims(wanted) && areVolumesNeeded(context) && !areAllClaimsUnbound(observed)) {
+  if (!makesClaims(wanted) && mustKeepVolumes(context)) {
     return startPods(context, known, wanted);
   }
   // A blocked reconcile creates no StatefulSet, so the old one must stay.
@@ -110,6 +111,15 @@ async function isRefused(context: Context, wanted: KubernetesObject): Promise<bo
 /** True if all processes with the data of a shard have ended. Then only the volumes can have it. */
 const areVolumesNeeded = ({ observed, tools, nowMs }: Context): boolean =>
   findLosses(observed, { history: tools.history, nowMs }).length > 0;
+
+/** Without a readable Lease, nobody knows whether a process still has the data of its shard. */
+function mustKeepVolumes(context: Context): boolean {
+  const { observed } = context;
+  const isUnknown =
+    lacksShardLease(observed) ||
+    observed.shards.values().some(({ content }) => content === undefined);
+  return (isUnknown || areVolumesNeeded(context)) && !areAllClaimsUnbound(observed);
+}
 
 /** Changes only the number of pods, so that they start with the volumes that they had. */
 async function startPods(

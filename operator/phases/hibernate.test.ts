@@ -289,23 +289,29 @@ describe('hibernation', () => {
     expect(world.reasonOf('Progressing')).to.equal('AwaitingDataLossAcceptance');
   });
 
-  it('ends with the volumes, even if the spec no longer wants them', async () => {
-    world.create({ replicationFactor: 1, persistence });
-    await world.settle();
-    world.editSpec({ hibernate: true });
-    await world.reconcile();
-    for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
-    await world.settle();
-    world.editSpec({ hibernate: false, persistence: undefined });
-    await world.settle(100);
-    // Failovers have followed the recovery. Now the operator would report a loss.
-    world.offsetMs += limits.failoverSettledMs;
-    await world.settle();
-    expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
-    // Then the data moves to nodes without volumes.
-    expect(world.reasonOf('Ready')).to.equal('Ready');
-    expect(pods().map(({ spec }) => usesVolume(spec))).to.deep.equal([false, false, false]);
-  });
+  for (const deleted of [0, 1, defaultSpec.shards]) {
+    it(`ends with the volumes, even if the spec no longer wants them, with ${deleted} deleted Leases`, async () => {
+      world.create({ replicationFactor: 1, persistence });
+      await world.settle();
+      world.editSpec({ hibernate: true });
+      await world.reconcile();
+      for (const { metadata } of pods()) world.tools.history.recordEndedPod(metadata.uid ?? '');
+      await world.settle();
+      for (let shard = 0; shard < deleted; shard++) {
+        const lease = world.get(resourceTypes.Lease, `demo-shard-${shard}`);
+        world.api.objects.delete(resourceTypes.Lease, lease as never);
+      }
+      world.editSpec({ hibernate: false, persistence: undefined });
+      await world.settle(100);
+      // Failovers have followed the recovery. Now the operator would report a loss.
+      world.offsetMs += limits.failoverSettledMs;
+      await world.settle();
+      expect(world.eventReasons()).to.include('ShardsRecovered').and.not.to.include('ShardsReset');
+      // Then the data moves to nodes without volumes.
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+      expect(pods().map(({ spec }) => usesVolume(spec))).to.deep.equal([false, false, false]);
+    });
+  }
 
   it('keeps the hash seed of the volumes if a new operator finds no Secret', async () => {
     world.create({ replicationFactor: 3, persistence });
