@@ -135,6 +135,9 @@ export const certificateFileBytesMax = 512 * 1024;
 /** Length of a private key other than RSA, in the format DER. The longest usual one, ECDSA with P-521, has 241 bytes. */
 export const shortKeyBytesMax = 512;
 
+/** Length of an RSA key in the format DER. 16,384 bits need 9.3 kB. Longer: a key with thousands of primes needs much memory. */
+export const rsaKeyBytesMax = 10 * 1024;
+
 /** Blocks of `tls.key` other than certificates. A usual file has the key, and perhaps its parameters. */
 export const keyBlocksMax = 4;
 

@@ -40,6 +40,8 @@ describe('the kind of a private key', () => {
       toPem('DSA PARAMETERS', dsa) + toPem('PRIVATE KEY', toDer(ec)),
       plain.replace('-----\n', `-----\n${toDer(rsa).toString('base64', 0, 6)}\n\n`),
       toPem('PRIVATE KEY', toDer(rsa).subarray(0, 600)) + plain,
+      // RSA can have thousands of primes, and OpenSSL stores their products.
+      toPem('PRIVATE KEY', Buffer.concat([toDer(rsa), Buffer.alloc(60_000)])),
     ];
     for (const text of texts) expect(findKeyKindProblem(text)).to.match(/RSA, ECDSA or EdDSA/);
   });

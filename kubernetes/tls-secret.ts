@@ -10,6 +10,7 @@ import {
   certificateEarlyMsMax,
   certificateFileBytesMax,
   keyBlocksMax,
+  rsaKeyBytesMax,
   shortKeyBytesMax,
 } from './limits.ts';
 
@@ -57,7 +58,8 @@ function isCheapBlock(block: string): boolean {
   const content = pemContent.exec(block)?.[1];
   if (content === undefined) return false;
   const der = Buffer.from(content, 'base64');
-  return der.length <= shortKeyBytesMax || rsaStart.test(der.toString('hex', 0, 32));
+  const isRsa = rsaStart.test(der.toString('hex', 0, 32));
+  return der.length <= (isRsa ? rsaKeyBytesMax : shortKeyBytesMax);
 }
 
 /**
