@@ -9,6 +9,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { EventLog, newShardLease, shardSelector } from './contract-tools.ts';
 import { KubernetesLeases } from './kubernetes-leases.ts';
+import { leaseBoundOf } from './lease-selection.ts';
 import { leaseStoreContract } from './lease-store-contract.ts';
 import { leaseOf, newRaw } from './raw-lease.ts';
 import { fakeApiFaults } from './testing/fake-api-faults.ts';
@@ -142,6 +143,11 @@ describe('Leases in Kubernetes', () => {
     const error = await store.list(shardSelector).catch((one: Error) => one.message);
     expect(error).to.match(/^Lease demo-shard-0 is too large or too deeply nested/);
     expect(errors).to.deep.equal([error]);
+  });
+
+  it('keep the text of an error in a watch, although it has no name', () => {
+    const status = { kind: 'Status', metadata: {}, code: 410, message: 'too old' };
+    expect(leaseBoundOf(shardSelector).trimObject?.(status)).to.deep.equal(status);
   });
 
   it('continue to watch after an outage, and report the age', async () => {

@@ -13,8 +13,9 @@ type Labels = Readonly<Record<string, string>>;
 /** True if the labels select a cluster, and the Lease has none of its names. */
 export function isForeignLease(labels: Labels, { metadata }: KubernetesObject): boolean {
   const cluster = labels[labelNames.cluster];
-  if (cluster === undefined) return false;
-  const name = metadata?.name ?? '';
+  const name = metadata?.name;
+  // An error in a watch has no name.
+  if (cluster === undefined || name === undefined) return false;
   return (nodeOfLeaseName(cluster, name) ?? shardOfLeaseName(cluster, name)) === undefined;
 }
 
