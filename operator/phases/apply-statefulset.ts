@@ -112,13 +112,17 @@ async function isRefused(context: Context, wanted: KubernetesObject): Promise<bo
 const areVolumesNeeded = ({ observed, tools, nowMs }: Context): boolean =>
   findLosses(observed, { history: tools.history, nowMs }).length > 0;
 
-/** Without a readable Lease, nobody knows whether a process still has the data of its shard. */
+/**
+ * Without a readable Lease, nobody knows whether a process still has the data of its shard. That only stops a change that
+ * turns persistence off. While it is turned on, missing pods need the StatefulSet without claims, or they can't start.
+ */
 function mustKeepVolumes(context: Context): boolean {
-  const { observed } = context;
+  const { observed, resolved } = context;
+  if (areAllClaimsUnbound(observed)) return false;
   const isUnknown =
     lacksShardLease(observed) ||
     observed.shards.values().some(({ content }) => content === undefined);
-  return (isUnknown || areVolumesNeeded(context)) && !areAllClaimsUnbound(observed);
+  return areVolumesNeeded(context) || (isUnknown && resolved.persistence === undefined);
 }
 
 /** Changes only the number of pods, so that they start with the volumes that they had. */

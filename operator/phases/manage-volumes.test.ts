@@ -259,6 +259,24 @@ describe('the volumes of a cluster', () => {
     expect(world.eventReasons()).not.to.include('ShardsReset');
   });
 
+  it('let a lost pod start while they are turned on, even if a shard has no Lease', async () => {
+    const { Lease, StatefulSet } = resourceTypes;
+    world.create({ nodes: 5, replicationFactor: 3 });
+    await world.settle();
+    world.editSpec({ persistence });
+    await world.reconcile();
+    world.kubernetes.act();
+    await world.reconcile();
+    expect(makesClaims(world.get(StatefulSet, 'demo'))).to.equal(true);
+    world.api.setFault(({ verb, resource }) =>
+      verb === 'create' && resource.kind === 'Lease' ? { code: 403 } : undefined,
+    );
+    world.api.objects.delete(Lease, world.get(Lease, 'demo-shard-0') as never);
+    world.kubernetes.removePod('demo-4');
+    await world.settle(100);
+    expect(world.list(resourceTypes.Pod)).to.have.length(5);
+  });
+
   it('are turned on by the same change that corrects a mistyped image', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();
