@@ -132,6 +132,15 @@ export const certificateEarlyMsMax = 10_000;
 /** Length of `tls.crt` and `ca.crt`. Nodes ignore longer files (`configurationFileBytesMax`), so the operator must report them. */
 export const certificateFileBytesMax = 512 * 1024;
 
+/** The subject or issuer of a certificate. Ordinary ones have up to 200 bytes. */
+export const certificateNameBytesMax = 1024;
+
+/** Its sources of revocation lists. Ordinary ones have up to three. OpenSSL can copy the issuer for each. */
+export const distributionPointsMax = 8;
+
+/** Length of a commented line with the `BEGIN` of a certificate. OpenSSL begins a new line after 254 bytes. */
+export const commentedBeginBytesMax = 200;
+
 /** Length of a private key other than RSA, in the format DER. The longest usual one, ECDSA with P-521, has 241 bytes. */
 export const shortKeyBytesMax = 512;
 

@@ -1,7 +1,8 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { findKeyKindProblem } from './tls-secret.ts';
+import { findAuthoritiesProblem, findKeyKindProblem } from './tls-secret.ts';
 
 const toPem = (label: string, der: Buffer): string =>
   `-----BEGIN ${label}-----\n${der.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
@@ -44,5 +45,11 @@ describe('the kind of a private key', () => {
       toPem('PRIVATE KEY', Buffer.concat([toDer(rsa), Buffer.alloc(60_000)])),
     ];
     for (const text of texts) expect(findKeyKindProblem(text)).to.match(/RSA, ECDSA or EdDSA/);
+  });
+});
+
+describe('the authorities of a Secret', () => {
+  it('can be all public ones', () => {
+    expect(findAuthoritiesProblem(rootCertificates.join('\n'))).to.equal(undefined);
   });
 });

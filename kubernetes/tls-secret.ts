@@ -6,9 +6,11 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { checkCertificateBlock } from './certificate-cost.ts';
 import {
   certificateEarlyMsMax,
   certificateFileBytesMax,
+  commentedBeginBytesMax,
   keyBlocksMax,
   rsaKeyBytesMax,
   shortKeyBytesMax,
@@ -21,7 +23,7 @@ export interface KeyPair {
 }
 
 /** A block in the format PEM after its `BEGIN`. It has no header, and no empty line that would end one. */
-const pemContent = /^[A-Z ]+-----[ \t\r]*\n((?:[A-Za-z0-9+/=]+[ \t\r]*\n)+)-----END /;
+const pemContent = /^[A-Z0-9 ]+-----[ \t\r]*\n((?:[A-Za-z0-9+/=]+[ \t\r]*\n)+)-----END /;
 /** The start of an RSA key in hex: a version, and then the modulus (PKCS #1) or the algorithm (PKCS #8). */
 const rsaStart = /^3082.{4}02010[01](?:0282|30[0-7].06092a864886f70d0101(?:01|0a))/;
 
@@ -94,11 +96,13 @@ function describeInvalidTime(certificate: X509Certificate, nowMs: number): strin
   return `is not valid before ${from.toISOString()}`;
 }
 
-/** Throws if there is no certificate, or a damaged one. */
-function parseCertificates(text: string): [X509Certificate, ...X509Certificate[]] {
+/** Throws if there is no certificate, or a damaged one. OpenSSL must get no certificate of a Secret before this check. */
+export function parseCertificates(text: string): [X509Certificate, ...X509Certificate[]] {
   if (text.length > certificateFileBytesMax) {
     throw new Error(`expected at most ${certificateFileBytesMax} bytes`);
   }
+  // For OpenSSL, a zero byte ends a label.
+  if (text.includes('\0')) throw new Error('expected text without zero bytes');
   // OpenSSL reads up to the end of a certificate at a time. So it fails here where it would stop in the whole file.
   const parts = text.trim().split(/(?<=^-----END (?:\w+ )?CERTIFICATE-----[ \t\r]*\n)/m);
   const [first, ...others] = parts.flatMap(parsePart);
@@ -108,12 +112,29 @@ function parseCertificates(text: string): [X509Certificate, ...X509Certificate[]
 
 /** Returns no certificate if the part has only comments or other blocks. */
 function parsePart(part: string): X509Certificate[] {
-  const [begin, second] = part
-    .split('\n')
-    .filter((line) => /^[^#]*-BEGIN (?:\w+ )?CERTIFICATE-/.test(line));
+  const [begin, second] = part.split('\n').filter(beginsCertificate);
   if (begin === undefined && !/^-----END (?:\w+ )?CERTIFICATE-/m.test(part)) return [];
   if (second !== undefined || !begin?.startsWith('-----BEGIN')) {
     throw new Error('expected the BEGIN and the END of each certificate at the start of a line');
   }
+  checkBlock(part.slice(`\n${part}`.indexOf(`\n${begin}`)));
   return [new X509Certificate(part)];
+}
+
+/** The end of a long comment is a line of its own for OpenSSL. */
+function beginsCertificate(line: string): boolean {
+  const at = line.search(/-BEGIN (?:\w+ )?CERTIFICATE-/);
+  if (at < 0) return false;
+  return !line.slice(0, at).includes('#') || Buffer.byteLength(line) > commentedBeginBytesMax;
+}
+
+/** A crafted certificate can take the time or the memory with which the operator serves all tenants. */
+function checkBlock(block: string): void {
+  const content = pemContent.exec(block.slice('-----BEGIN '.length))?.[1] ?? '';
+  try {
+    checkCertificateBlock(Buffer.from(content, 'base64'));
+  } catch (error) {
+    const text = 'expected undamaged certificates with usual keys and names (docs/security.md#tls)';
+    throw new Error(text, { cause: error });
+  }
 }

@@ -2,6 +2,7 @@ import { generateKeyPairSync, type KeyPairKeyObjectResult, X509Certificate } fro
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type ConnectionOptions, connect, DEFAULT_CIPHERS } from 'node:tls';
+import { certificateNameBytesMax, distributionPointsMax } from '@r-db/kubernetes/limits.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { der, makeAuthority } from '../server/testing/make-certificate.ts';
@@ -66,8 +67,8 @@ describe('the gate for chains of certificates', () => {
     'a curve with costly square roots': { key: curveKey('P-224') },
     'a long modulus': { key: rsaKey({ modulus: 2048 }) },
     'a long exponent': { key: rsaKey({ exponent: 384 }) },
-    'a long name': { issuer: list(Buffer.alloc(limits.certificateNameBytesMax + 1)) },
-    'many distribution points': { points: limits.distributionPointsMax + 1 },
+    'a long name': { issuer: list(Buffer.alloc(certificateNameBytesMax + 1)) },
+    'many distribution points': { points: distributionPointsMax + 1 },
     'an open length': { issuer: hex('3080') },
     'a padded length': { issuer: hex('308100') },
     'a long tag': { key: Buffer.concat([rsaKey({}), hex('bf03023000')]) },

@@ -63,10 +63,6 @@ export const limits = {
   /** RSA keys in them: 8,192 and 32 bits, and a byte for the sign. Larger: signatures take longer. */
   rsaModulusBytesMax: 1025,
   rsaExponentBytesMax: 5,
-  /** The subject or issuer of a certificate. Ordinary ones have up to 200 bytes. */
-  certificateNameBytesMax: 1024,
-  /** Its sources of revocation lists. Ordinary ones have up to three. OpenSSL can copy the issuer for each. */
-  distributionPointsMax: 8,
   /**
    * The bytes of a chain's alternative names, times those of its name constraints. OpenSSL compares each name
    * with each constraint, and parses a URI again each time. That takes up to 40 ms at this bound.

@@ -6,7 +6,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { findKeyPairProblem } from '@r-db/kubernetes/tls-secret.ts';
+import { findKeyPairProblem, parseCertificates } from '@r-db/kubernetes/tls-secret.ts';
 import { limits } from '../limits.ts';
 import {
   type CertificateAndKey,
@@ -96,7 +96,7 @@ function formerAuthorities(
   const texts = trusted.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const others = texts.flatMap((text) => {
     try {
-      const certificate = new X509Certificate(text);
+      const [certificate] = parseCertificates(text);
       const isKnown = certificate.toString() === new X509Certificate(current).toString();
       return certificate.ca && !isKnown && isValid(certificate, nowMs, nowMs) ? [certificate] : [];
     } catch {

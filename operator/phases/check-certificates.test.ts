@@ -1,5 +1,10 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { makeAuthority, type TestCertificate } from '@r-db/node/server/testing/make-certificate.ts';
+import {
+  der,
+  makeAuthority,
+  type TestCertificate,
+} from '@r-db/node/server/testing/make-certificate.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { Tls } from '../rdbcluster.ts';
@@ -9,6 +14,30 @@ import { World } from '../testing/world.ts';
 
 const authority = makeAuthority();
 const tls: Tls = { mode: 'Secret', secretName: 'demo-tls', clientCertificates: 'None' };
+
+const hex = (text: string): Buffer => Buffer.from(text, 'hex');
+const list = (...members: Buffer[]) => der(0x30, ...members);
+
+function buildCertificate(paramEncoding: 'named' | 'explicit', points: number): string {
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding });
+  const key = publicKey.export({ type: 'spki', format: 'der' });
+  const algorithm = hex('300506032b6570');
+  const time = der(23, Buffer.from('200101000000Z'));
+  const extension = list(hex('0603551d1f'), der(4, list(hex('3004a002a100'.repeat(points)))));
+  const fields = [hex('a003020102020101'), algorithm, list(), list(time, time), list(), key];
+  const whole = list(list(...fields, der(0xa3, list(extension))), algorithm, hex('030100'));
+  const lines = whole.toString('base64').replace(/.{1,64}/g, '$&\n');
+  return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
+}
+
+const explicitCurve = buildCertificate('explicit', 1);
+/** Harmless examples of the kinds that can be costly. OpenSSL also reads the last two, which seem to be other text. */
+const costlyCertificates = [
+  explicitCurve,
+  buildCertificate('named', 9),
+  `${'#'.repeat(254)}${explicitCurve.trim()}\v\n`,
+  `${explicitCurve.replace('CERTIFICATE', '$&\0').trim()}\v\n`,
+];
 
 describe('TLS certificates of a cluster', () => {
   let world: World;
@@ -63,6 +92,18 @@ describe('TLS certificates of a cluster', () => {
     putSecret(authority.issue('demo'));
     await world.settle();
     expect(mounted()).to.equal('demo-tls');
+  });
+
+  it('must not cost the operator minutes or gigabytes', async () => {
+    const own = authority.issue('demo');
+    putSecret(own);
+    world.create({ tls });
+    await world.settle();
+    for (const costly of costlyCertificates) {
+      putSecret({ ...own, certificate: own.certificate + costly });
+      await world.settle();
+      expect(problem()).to.match(/^Secret demo-tls has no valid certificate: expected/);
+    }
   });
 
   it('need a valid ca.crt if clients have certificates', async () => {

@@ -1,0 +1,131 @@
+/**
+ * Checks a certificate (RFC 5280, section 4.1) before OpenSSL parses it. OpenSSL can need half a second or a
+ * gigabyte for one crafted certificate. Node.js has no option against that.
+ */
+import { certificateNameBytesMax, distributionPointsMax } from './limits.ts';
+
+const tags = {
+  integer: 2,
+  bits: 3,
+  octets: 4,
+  object: 6,
+  list: 0x30,
+  version: 0xa0,
+  extensions: 0xa3,
+};
+const distributionPoints = '551d1f';
+/** RSA and RSA-PSS. */
+const rsaAlgorithms: ReadonlySet<string> = new Set(['2a864886f70d010101', '2a864886f70d01010a']);
+const ellipticCurve = '06072a8648ce3d0201';
+/** Algorithms with all their parameters. Another curve can have very costly square roots. */
+const fixedAlgorithms: ReadonlySet<string> = new Set([
+  `${ellipticCurve}06082a8648ce3d030107`, // P-256
+  `${ellipticCurve}06052b81040022`, // P-384
+  `${ellipticCurve}06052b81040023`, // P-521
+  `${ellipticCurve}06052b8104000a`, // secp256k1
+  `${ellipticCurve}06092b2403030208010107`, // brainpoolP256r1
+  `${ellipticCurve}06092b240303020801010b`, // brainpoolP384r1
+  `${ellipticCurve}06092b240303020801010d`, // brainpoolP512r1
+  '06032b6570', // Ed25519
+  '06032b6571', // Ed448
+  '0609608648016503040311', // ML-DSA-44
+  '0609608648016503040312', // ML-DSA-65
+  '0609608648016503040313', // ML-DSA-87
+]);
+
+export interface CertificateFields {
+  /** Only for RSA. Its length doesn't matter until OpenSSL checks a signature. */
+  readonly rsa?: { readonly modulus: Buffer; readonly exponent: Buffer };
+  readonly extensions: readonly Extension[];
+}
+
+export interface Extension {
+  /** In hex. */
+  readonly id: string;
+  readonly value: Buffer;
+}
+
+/** Throws RangeError unless the bytes are one ordinary certificate in the format DER. */
+export function checkCertificate(bytes: Buffer): CertificateFields {
+  return checkFields(readList(bytes));
+}
+
+/** A block `TRUSTED CERTIFICATE` also has rules of trust, which follow the certificate and contain no key. */
+export function checkCertificateBlock(bytes: Buffer): void {
+  checkFields(membersOf(readElements(bytes)[0]));
+}
+
+/** Throws the same class as a read beyond the end of a buffer. */
+function ensure(condition: boolean): asserts condition {
+  if (!condition) throw new RangeError('The certificate is invalid or too costly');
+}
+
+function checkFields([signed]: Element[]): CertificateFields {
+  const fields = membersOf(signed);
+  if (fields[0]?.tag === tags.version) fields.shift();
+  const [_serial, _signature, issuer, _validity, subject, key, ...optional] = fields;
+  for (const name of [issuer, subject]) {
+    ensure(contentOf(name, tags.list).length <= certificateNameBytesMax);
+  }
+  const extensions = optional
+    .flatMap(({ tag, content }) => (tag === tags.extensions ? readList(content) : []))
+    .map(checkExtension);
+  return { ...checkKey(membersOf(key)), extensions };
+}
+
+function checkKey([algorithm, key]: Element[]): Pick<CertificateFields, 'rsa'> {
+  if (fixedAlgorithms.has(contentOf(algorithm, tags.list).toString('hex'))) return {};
+  ensure(rsaAlgorithms.has(contentOf(membersOf(algorithm)[0], tags.object).toString('hex')));
+  const [modulus, exponent] = readList(contentOf(key, tags.bits).subarray(1));
+  return {
+    rsa: { modulus: contentOf(modulus, tags.integer), exponent: contentOf(exponent, tags.integer) },
+  };
+}
+
+function checkExtension(extension: Element): Extension {
+  const fields = membersOf(extension);
+  const id = contentOf(fields[0], tags.object).toString('hex');
+  const value = contentOf(fields.at(-1), tags.octets);
+  if (id === distributionPoints) ensure(readList(value).length <= distributionPointsMax);
+  return { id, value };
+}
+
+interface Element {
+  readonly tag: number;
+  readonly content: Buffer;
+}
+
+function contentOf(element: Element | undefined, tag: number): Buffer {
+  ensure(element?.tag === tag);
+  return element.content;
+}
+
+function membersOf(list: Element | undefined): Element[] {
+  return readElements(contentOf(list, tags.list));
+}
+
+function readList(bytes: Buffer): Element[] {
+  const elements = readElements(bytes);
+  ensure(elements.length === 1);
+  return membersOf(elements[0]);
+}
+
+/** Accepts only DER. With the long tags or open lengths of BER, OpenSSL could find other elements in the same bytes. */
+function readElements(bytes: Buffer): Element[] {
+  const elements: Element[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const tag = bytes.readUInt8(at++);
+    let length = bytes.readUInt8(at++);
+    if (length >= 0x80) {
+      const width = length - 0x80;
+      ensure(width >= 1 && width <= 3);
+      length = bytes.readUIntBE(at, width);
+      ensure(length >= 0x80 && bytes[at] !== 0);
+      at += width;
+    }
+    ensure((tag & 0x1f) !== 0x1f && at + length <= bytes.length);
+    elements.push({ tag, content: bytes.subarray(at, at + length) });
+    at += length;
+  }
+  return elements;
+}
