@@ -126,30 +126,6 @@ export const podPortReceivedBytesMax = 2 * podPortHeaderBytesMax;
  */
 export const metricsKeptMs = 1_000;
 
-/** Longest time by which a certificate can begin in the future, because the clock of its issuer can be ahead. */
-export const certificateEarlyMsMax = 10_000;
-
-/** Length of `tls.crt` and `ca.crt`. Nodes ignore longer files (`configurationFileBytesMax`), so the operator must report them. */
-export const certificateFileBytesMax = 512 * 1024;
-
-/** The subject or issuer of a certificate. Ordinary ones have up to 200 bytes. */
-export const certificateNameBytesMax = 1024;
-
-/** Its sources of revocation lists. Ordinary ones have up to three. OpenSSL can copy the issuer for each. */
-export const distributionPointsMax = 8;
-
-/** Length of a commented line with the `BEGIN` of a certificate. OpenSSL begins a new line after 254 bytes. */
-export const commentedBeginBytesMax = 200;
-
-/** Length of a private key other than RSA, in the format DER. The longest usual one, ECDSA with P-521, has 241 bytes. */
-export const shortKeyBytesMax = 512;
-
-/** Length of an RSA key in the format DER. 16,384 bits need 9.3 kB. Longer: a key with thousands of primes needs much memory. */
-export const rsaKeyBytesMax = 10 * 1024;
-
-/** Blocks of `tls.key` other than certificates. A usual file has the key, and perhaps its parameters. */
-export const keyBlocksMax = 4;
-
 if (watchSilenceMsMax < 2 * 60_000) throw new Error('a watch must outlast two bookmarks');
 if (watchDurationSecondsMin > watchDurationSecondsMax) throw new Error('empty range');
 if (retryFirstMsDefault > retryLastMsDefault) throw new Error('retries must not become faster');

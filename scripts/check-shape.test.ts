@@ -92,7 +92,7 @@ describe('the shape of the code', () => {
 
   it('reads the environment only in entry points, configuration and tools', () => {
     const product = (file: string): boolean =>
-      /^(proto|kubernetes|leases|planner|node|client|operator)\//.test(file) &&
+      /^(proto|kubernetes|leases|planner|tls|node|client|operator)\//.test(file) &&
       !/\.test\.ts$|\/testing\/|main\.ts$|\/cli\/|\/config\/|build\.ts$|\.bench\.ts$|\/(end-with-parent|node-program)\.ts$/.test(
         file,
       );

@@ -29,6 +29,7 @@ export const cleanPaths: readonly string[] = [
   'planner/',
   'proto/',
   'scripts/',
+  'tls/',
 ];
 
 /** These files contain the words because they are about them. */

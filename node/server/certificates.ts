@@ -5,7 +5,7 @@ import {
   findKeyPairProblem,
   findValidityProblem,
   type KeyPair,
-} from '@r-db/kubernetes/tls-secret.ts';
+} from '@r-db/tls/tls-secret.ts';
 import { readDirectory } from '../config/configuration-directory.ts';
 import { ConfigurationError } from '../config/errors.ts';
 import type { Settings } from '../config/schema.ts';

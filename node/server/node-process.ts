@@ -4,12 +4,12 @@
  */
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { findValidityProblem } from '@r-db/kubernetes/tls-secret.ts';
 import type { LeaseStore } from '@r-db/leases/lease-store.ts';
 import { nodeLeaseDurationSeconds } from '@r-db/proto/leases.ts';
 import { formatFigures } from '@r-db/proto/node-figures.ts';
 import { formatReplicas } from '@r-db/proto/node-replicas.ts';
 import { parsePeerKeys } from '@r-db/proto/peer-keys.ts';
+import { findValidityProblem } from '@r-db/tls/tls-secret.ts';
 import { type AccessSettings, UserReader } from '../access/read-users.ts';
 import type { UserTable } from '../access/user-directory.ts';
 import { Agent } from '../agent/agent.ts';

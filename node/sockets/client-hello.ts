@@ -2,12 +2,10 @@
  * Checks the message ClientHello (RFC 8446, section 4.1.2) before OpenSSL gets it. OpenSSL accepts 128 KiB, and turns
  * its lists into objects that are fifty times as large. They stay until the connection closes. Node.js has no option against that.
  */
+import { encryptedRecord, handshakeRecord } from '@r-db/tls/record-types.ts';
 import { limits } from './limits.ts';
 
-/** The type of the records of a handshake, and so the first byte of a TLS connection. */
-export const handshakeRecord = 0x16;
-export const encryptedRecord = 0x17;
-export const clientHello = 1;
+const clientHello = 1;
 const supportedGroups = 10;
 const keyShare = 51;
 /** OpenSSL makes no objects of these extensions: server name, padding, ticket, pre-shared key, encrypted hello. */

@@ -56,18 +56,6 @@ export const limits = {
    * need half of this. Larger: a stranger's chain stalls the thread for longer.
    */
   handshakeBytesMax: 16 * 1024,
-  /** Certificates of one client. Ordinary ones send up to four. Each signature can take 5 ms. */
-  chainCertificatesMax: 10,
-  /** Records until their end. Enough for the longest handshake in records of 256 bytes. More: decryption takes longer. */
-  chainRecordsMax: 80,
-  /** RSA keys in them: 8,192 and 32 bits, and a byte for the sign. Larger: signatures take longer. */
-  rsaModulusBytesMax: 1025,
-  rsaExponentBytesMax: 5,
-  /**
-   * The bytes of a chain's alternative names, times those of its name constraints. OpenSSL compares each name
-   * with each constraint, and parses a URI again each time. That takes up to 40 ms at this bound.
-   */
-  constrainedBytePairsMax: 512 * 4096,
   /** A ClientHello. Ordinary ones have up to 2 KiB, and a session ticket can add the client's certificate. */
   helloBytesMax: 12 * 1024,
   /** Its lists, such as ciphers and issuers. Ordinary ones have 400 bytes. Each byte can need 50 in OpenSSL. */

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { ChainGate } from './chain-gate.ts';
+import { ChainGate } from '@r-db/tls/chain-gate.ts';
 import { checkHellos, hasEncryptedRecord } from './client-hello.ts';
 import { copyChunks, limitReadAhead } from './compact-chunks.ts';
 import { limits } from './limits.ts';

@@ -5,7 +5,8 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { checkHellos, handshakeRecord, keyGroups } from './client-hello.ts';
+import { handshakeRecord } from '@r-db/tls/record-types.ts';
+import { checkHellos, keyGroups } from './client-hello.ts';
 import { clientSockets } from './client-sockets.ts';
 import { compactInput, copyChunks } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';

@@ -6,7 +6,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { findKeyPairProblem, parseCertificates } from '@r-db/kubernetes/tls-secret.ts';
+import { findKeyPairProblem, parseCertificates } from '@r-db/tls/tls-secret.ts';
 import { limits } from '../limits.ts';
 import {
   type CertificateAndKey,

@@ -5,7 +5,7 @@ import {
   findAuthoritiesProblem,
   findKeyPairProblem,
   findValidityProblem,
-} from '@r-db/kubernetes/tls-secret.ts';
+} from '@r-db/tls/tls-secret.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
 import type { CertificateLifetime, Context } from '../reconcile-context.ts';

@@ -1,6 +1,6 @@
 /** Builds records of TLS 1.3 that no ordinary client sends (RFC 8446). */
 import { createCipheriv } from 'node:crypto';
-import { expandLabel } from '../record-keys.ts';
+import { expandLabel } from '@r-db/tls/record-keys.ts';
 
 /** The connection must use this cipher suite. */
 export const cipherSuite = 'TLS_AES_128_GCM_SHA256';

@@ -2,8 +2,14 @@
  * Checks a client's chain of certificates (RFC 5280, section 4.1) before OpenSSL parses it. OpenSSL can need half a
  * second for one short certificate, long before it looks for a known issuer. Node.js has no option against that.
  */
-import { checkCertificate, type Extension } from '@r-db/kubernetes/certificate-cost.ts';
-import { limits } from './limits.ts';
+import { checkCertificate, type Extension } from './certificate-cost.ts';
+import { ensure } from './ensure.ts';
+import {
+  chainCertificatesMax,
+  constrainedBytePairsMax,
+  rsaExponentBytesMax,
+  rsaModulusBytesMax,
+} from './limits.ts';
 
 const alternativeNames = '551d11';
 const nameConstraints = '551d1e';
@@ -16,20 +22,15 @@ export function checkChain(body: Buffer, isTls13: boolean): void {
   const extensions: Extension[] = [];
   for (let count = 1; at < body.length; count++) {
     const end = at + 3 + body.readUIntBE(at, 3);
-    ensure(count <= limits.chainCertificatesMax && end <= body.length);
+    ensure(count <= chainCertificatesMax && end <= body.length);
     ensure(!isTls13 || body.readUInt16BE(end) === 0);
     const { rsa, extensions: own } = checkCertificate(body.subarray(at + 3, end));
-    ensure((rsa?.modulus.length ?? 0) <= limits.rsaModulusBytesMax);
-    ensure((rsa?.exponent.length ?? 0) <= limits.rsaExponentBytesMax);
+    ensure((rsa?.modulus.length ?? 0) <= rsaModulusBytesMax);
+    ensure((rsa?.exponent.length ?? 0) <= rsaExponentBytesMax);
     extensions.push(...own);
     at = isTls13 ? end + 2 : end;
   }
   checkExtensions(extensions);
-}
-
-/** Refuses the handshake with an exception, as a read beyond the end of a buffer does. */
-export function ensure(condition: boolean): asserts condition {
-  if (!condition) throw new RangeError('The TLS handshake is invalid or too costly');
 }
 
 function checkExtensions(extensions: Extension[]): void {
@@ -39,5 +40,5 @@ function checkExtensions(extensions: Extension[]): void {
     if (id === alternativeNames) nameBytes += value.length;
     if (id === nameConstraints) constraintBytes += value.length;
   }
-  ensure(nameBytes * constraintBytes <= limits.constrainedBytePairsMax);
+  ensure(nameBytes * constraintBytes <= constrainedBytePairsMax);
 }

@@ -1,5 +1,5 @@
 import { type CipherGCMTypes, createDecipheriv, createHmac } from 'node:crypto';
-import { ensure } from './client-chain.ts';
+import { ensure } from './ensure.ts';
 
 /** The cipher suites of TLS 1.3 that Node.js enables. */
 const suites = new Map([

@@ -2,14 +2,18 @@ import { generateKeyPairSync, type KeyPairKeyObjectResult, X509Certificate } fro
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type ConnectionOptions, connect, DEFAULT_CIPHERS } from 'node:tls';
-import { certificateNameBytesMax, distributionPointsMax } from '@r-db/kubernetes/limits.ts';
+import { der, makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
+import { cipherSuite, sealFirstRecord } from '@r-db/node/sockets/testing/tls-records.ts';
+import { TlsAcceptor } from '@r-db/node/sockets/tls-acceptor.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { der, makeAuthority } from '../server/testing/make-certificate.ts';
 import { ChainGate } from './chain-gate.ts';
-import { limits } from './limits.ts';
-import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
-import { TlsAcceptor } from './tls-acceptor.ts';
+import {
+  certificateNameBytesMax,
+  chainCertificatesMax,
+  chainRecordsMax,
+  distributionPointsMax,
+} from './limits.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 const list = (...members: Buffer[]) => der(0x30, ...members);
@@ -79,9 +83,9 @@ describe('the gate for chains of certificates', () => {
   }
 
   it('bounds the numbers of certificates and records', () => {
-    const chain = Array<Buffer>(limits.chainCertificatesMax).fill(ordinary);
+    const chain = Array<Buffer>(chainCertificatesMax).fill(ordinary);
     expect([admitsChain(...chain), admitsChain(...chain, ordinary)]).to.deep.equal([true, false]);
-    const records = hex('1603030000'.repeat(limits.chainRecordsMax + 1));
+    const records = hex('1603030000'.repeat(chainRecordsMax + 1));
     expect(new ChainGate().admitBytes(records)).to.equal(false);
   });
 

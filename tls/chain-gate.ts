@@ -1,11 +1,11 @@
 import type { TLSSocket } from 'node:tls';
-import { checkChain, ensure } from './client-chain.ts';
-import { clientHello, encryptedRecord, handshakeRecord } from './client-hello.ts';
-import { copyChunks } from './compact-chunks.ts';
-import { limits } from './limits.ts';
+import { checkChain } from './check-chain.ts';
+import { ensure } from './ensure.ts';
+import { chainRecordsMax } from './limits.ts';
 import { RecordKeys } from './record-keys.ts';
+import { changeCipherRecord, encryptedRecord, handshakeRecord } from './record-types.ts';
 
-const changeCipherRecord = 0x14;
+const clientHello = 1;
 const certificate = 11;
 /** Without a chain, ClientKeyExchange (16) or Finished (20) follows the hellos. */
 const knownMessages: ReadonlySet<number> = new Set([clientHello, certificate, 16, 20]);
@@ -20,7 +20,7 @@ export class ChainGate {
   /** The bytes of the incomplete record, and of the incomplete message. */
   #records = noBytes;
   #messages = noBytes;
-  #recordsLeft: number = limits.chainRecordsMax;
+  #recordsLeft = chainRecordsMax;
   #keys: RecordKeys | undefined;
   /** No chain can follow. */
   #isOpen = false;
@@ -56,7 +56,7 @@ export class ChainGate {
       }
       rest = rest.subarray(end);
     }
-    this.#records = this.#isOpen ? noBytes : copyChunks([rest]);
+    this.#records = this.#isOpen ? noBytes : copyAlone(rest);
   }
 
   #unwrapRecord(record: Buffer): Buffer {
@@ -80,6 +80,9 @@ export class ChainGate {
       this.#isOpen = type !== clientHello;
       rest = rest.subarray(end);
     }
-    this.#messages = this.#isOpen ? noBytes : copyChunks([rest]);
+    this.#messages = this.#isOpen ? noBytes : copyAlone(rest);
   }
 }
+
+/** A view, or a copy in the pool of `Buffer`, would keep more bytes alive while the handshake waits. */
+const copyAlone = (bytes: Buffer): Buffer => Buffer.from(new Uint8Array(bytes).buffer);

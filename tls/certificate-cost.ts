@@ -2,6 +2,7 @@
  * Checks a certificate (RFC 5280, section 4.1) before OpenSSL parses it. OpenSSL can need half a second or a
  * gigabyte for one crafted certificate. Node.js has no option against that.
  */
+import { ensure } from './ensure.ts';
 import { certificateNameBytesMax, distributionPointsMax } from './limits.ts';
 
 const tags = {
@@ -53,11 +54,6 @@ export function checkCertificate(bytes: Buffer): CertificateFields {
 /** A block `TRUSTED CERTIFICATE` also has rules of trust, which follow the certificate and contain no key. */
 export function checkCertificateBlock(bytes: Buffer): void {
   checkFields(membersOf(readElements(bytes)[0]));
-}
-
-/** Throws the same class as a read beyond the end of a buffer. */
-function ensure(condition: boolean): asserts condition {
-  if (!condition) throw new RangeError('The certificate is invalid or too costly');
 }
 
 function checkFields([signed]: Element[]): CertificateFields {
