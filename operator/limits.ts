@@ -301,6 +301,8 @@ export const limits = {
   moveBytesPerSecond: 50 * 1024 ** 2,
   /** Size of a node's answer about its replicas: 1,024 shards of less than 3 KiB each, with long names and many stored copies. */
   replicasBytesMax: 3 * 1024 ** 2,
+  /** All input of a TLS connection with a node: that answer, its records, and the handshake. */
+  nodeInputBytesMax: 3.25 * 1024 ** 2,
   replicasTimeoutMs: 2_000,
   /**
    * Part of a node's memory budget above which the node counts as full. A node with long values

@@ -4,7 +4,6 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
 import { sharedLookup as lookup } from '@r-db/kubernetes/shared-lookup.ts';
 import type { Address } from '@r-db/proto/leases.ts';
 import { type NodeFigures, parseFigures } from '@r-db/proto/node-figures.ts';
@@ -15,6 +14,7 @@ import {
   proofHeader,
   type Question,
 } from '@r-db/proto/operator-questions.ts';
+import { connectUntrusted } from '@r-db/tls/connect-untrusted.ts';
 import { limits } from './limits.ts';
 import { readBounded, sendRequest } from './pod-request.ts';
 
@@ -75,26 +75,25 @@ async function openConnection(
   usesTls: boolean,
   signal: AbortSignal,
 ): Promise<Socket> {
-  if (usesTls) {
-    // The proofs cover the connection, whatever the certificate contains.
-    const options = { rejectUnauthorized: false, minVersion: 'TLSv1.3' } as const;
-    const secure = connectTls({ ...address, ...options, lookup });
-    try {
-      await once(secure, 'secureConnect', { signal });
-      return secure;
-    } catch (error) {
-      secure.destroy();
-      const { code = '' } = error as NodeJS.ErrnoException;
-      // A node of an older version.
-      if (!code.startsWith('ERR_SSL_')) throw error;
-    }
-  }
-  const plain = connect({ ...address, lookup });
+  const socket = await waitUntilOpen(connect({ ...address, lookup }), 'connect', signal);
+  if (!usesTls) return socket;
   try {
-    await once(plain, 'connect', { signal });
-    return plain;
+    // The proofs cover the connection, whatever the certificate contains.
+    const secure = connectUntrusted(socket, limits.nodeInputBytesMax);
+    return await waitUntilOpen(secure, 'secureConnect', signal);
+  } catch {
+    signal.throwIfAborted();
+    // A node of an older version knows no TLS.
+    return await openConnection(address, false, signal);
+  }
+}
+
+async function waitUntilOpen(socket: Socket, event: string, signal: AbortSignal): Promise<Socket> {
+  try {
+    await once(socket, event, { signal });
+    return socket;
   } catch (error) {
-    plain.destroy();
+    socket.destroy();
     throw error;
   }
 }

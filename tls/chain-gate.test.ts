@@ -1,4 +1,4 @@
-import { generateKeyPairSync, type KeyPairKeyObjectResult, X509Certificate } from 'node:crypto';
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type ConnectionOptions, connect, DEFAULT_CIPHERS } from 'node:tls';
@@ -14,35 +14,19 @@ import {
   chainRecordsMax,
   distributionPointsMax,
 } from './limits.ts';
+import {
+  buildCertificate,
+  curveKey,
+  hex,
+  keyOf,
+  list,
+  rsaKey,
+  toPem,
+} from './testing/build-certificate.ts';
 
-const hex = (text: string): Buffer => Buffer.from(text, 'hex');
-const list = (...members: Buffer[]) => der(0x30, ...members);
-const integer = (bytes: number) => der(2, Buffer.alloc(bytes, 1));
 const vector = (bytes: Buffer, width: number) =>
   hex(bytes.length.toString(16).padStart(2 * width, '0') + bytes.toString('hex'));
 const record = (bytes: Buffer) => Buffer.concat([hex('160303'), vector(bytes, 2)]);
-const keyOf = (pair: KeyPairKeyObjectResult): Buffer =>
-  pair.publicKey.export({ type: 'spki', format: 'der' });
-const curveKey = (namedCurve: string, paramEncoding: 'named' | 'explicit' = 'named') =>
-  keyOf(generateKeyPairSync('ec', { namedCurve, paramEncoding }));
-const rsaKey = ({ modulus = 1025, exponent = 3 }) =>
-  list(
-    hex('300d06092a864886f70d0101010500'),
-    der(3, hex('00'), list(integer(modulus), integer(exponent))),
-  );
-
-function buildCertificate({
-  key = curveKey('P-256'),
-  issuer = list(),
-  points = 1,
-  more = hex(''),
-} = {}): Buffer {
-  const algorithm = hex('300506032b6570');
-  const time = der(23, Buffer.from('200101000000Z'));
-  const extension = list(hex('0603551d1f'), der(4, list(hex('3004a002a100'.repeat(points)))));
-  const fields = [hex('a003020102'), integer(1), algorithm, issuer, list(time, time), list(), key];
-  return list(list(...fields, der(0xa3, list(extension, more))), algorithm, hex('030100'));
-}
 
 /** Returns the message Certificate of TLS 1.2. */
 function buildMessage(...chain: Buffer[]): Buffer {
@@ -51,7 +35,7 @@ function buildMessage(...chain: Buffer[]): Buffer {
 }
 
 const admitsChain = (...chain: Buffer[]) =>
-  new ChainGate().admitBytes(record(buildMessage(...chain)));
+  new ChainGate('client').admitBytes(record(buildMessage(...chain)));
 const ordinary = buildCertificate();
 const explicit = buildCertificate({ key: curveKey('P-256', 'explicit') });
 
@@ -86,7 +70,7 @@ describe('the gate for chains of certificates', () => {
     const chain = Array<Buffer>(chainCertificatesMax).fill(ordinary);
     expect([admitsChain(...chain), admitsChain(...chain, ordinary)]).to.deep.equal([true, false]);
     const records = hex('1603030000'.repeat(chainRecordsMax + 1));
-    expect(new ChainGate().admitBytes(records)).to.equal(false);
+    expect(new ChainGate('client').admitBytes(records)).to.equal(false);
   });
 
   it('bounds the comparisons of names with name constraints in the whole chain', () => {
@@ -104,7 +88,7 @@ describe('the gate for chains of certificates', () => {
     for (const certificate of [ordinary, explicit]) {
       const message = buildMessage(certificate);
       for (let cut = 0; cut < 20; cut++) {
-        const gate = new ChainGate();
+        const gate = new ChainGate('client');
         const bytes = [
           ...record(message.subarray(0, cut)),
           ...hex('140303000101'),
@@ -119,7 +103,7 @@ describe('the gate for chains of certificates', () => {
   it('admits padding in TLS 1.3, but no compression, early data or clear messages', () => {
     const secret = Buffer.alloc(32, 1);
     const admitsRecord = (bytes: Buffer) => {
-      const gate = new ChainGate();
+      const gate = new ChainGate('client');
       gate.addSecret(Buffer.from(`CLIENT_HANDSHAKE_TRAFFIC_SECRET 0 ${secret.toString('hex')}\n`), {
         getCipher: () => ({ standardName: cipherSuite, name: '', version: '' }),
       });
@@ -131,7 +115,7 @@ describe('the gate for chains of certificates', () => {
     expect(admitsRecord(sealFirstRecord(secret, `\x19${rest}`))).to.equal(false);
     expect(admitsRecord(record(hex('0b00000400000000')))).to.equal(false);
     expect(admitsRecord(earlyData)).to.equal(false);
-    expect(new ChainGate().admitBytes(earlyData)).to.equal(false);
+    expect(new ChainGate('client').admitBytes(earlyData)).to.equal(false);
   });
 });
 
@@ -159,7 +143,7 @@ describe('a client with a valid certificate', () => {
       const sessions: Buffer[] = [];
       const visit = (other: Buffer, session?: Buffer) =>
         new Promise((resolve) => {
-          const cert = own.certificate + new X509Certificate(other).toString().repeat(4);
+          const cert = own.certificate + toPem(other).repeat(4);
           const socket = connect({ host, port, ca, cert, key: own.key, session, ...options });
           socket.setMaxSendFragment(512);
           socket.on('session', (one) => sessions.push(one)).write('hello');

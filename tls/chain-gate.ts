@@ -1,31 +1,52 @@
 import type { TLSSocket } from 'node:tls';
-import { checkChain } from './check-chain.ts';
+import { checkChain, readChain } from './check-chain.ts';
 import { ensure } from './ensure.ts';
 import { chainRecordsMax } from './limits.ts';
 import { RecordKeys } from './record-keys.ts';
 import { changeCipherRecord, encryptedRecord, handshakeRecord } from './record-types.ts';
 
-const clientHello = 1;
 const certificate = 11;
-/** Without a chain, ClientKeyExchange (16) or Finished (20) follows the hellos. */
-const knownMessages: ReadonlySet<number> = new Set([clientHello, certificate, 16, 20]);
+
+interface Sender {
+  /** The label of its keys for the handshake of TLS 1.3, in the event `keylog`. */
+  readonly secret: string;
+  /** The types of the messages that can precede its chain, and of those that can replace it. */
+  readonly before: readonly number[];
+  readonly instead: readonly number[];
+}
+
+const senders: Readonly<Record<'client' | 'server', Sender>> = {
+  // ClientHello; ClientKeyExchange and Finished.
+  client: { secret: 'CLIENT_HANDSHAKE_TRAFFIC_SECRET', before: [1], instead: [16, 20] },
+  // ServerHello, EncryptedExtensions and CertificateRequest. Only for TLS 1.3 without resumption.
+  server: { secret: 'SERVER_HANDSHAKE_TRAFFIC_SECRET', before: [2, 8, 13], instead: [] },
+};
 const noBytes: Buffer = Buffer.alloc(0);
 
 /**
- * Reads a client's handshake ahead of OpenSSL, in order to check its chain of certificates. OpenSSL parses only
- * complete messages, and accepts a chain only directly after the hellos. Until then, the gate refuses everything that
+ * Reads the handshake of the other side ahead of OpenSSL, in order to check its chain of certificates. OpenSSL parses only
+ * complete messages, and accepts only one chain, soon after the hellos. Until then, the gate refuses everything that
  * it can't read, such as early data and compressed certificates.
  */
 export class ChainGate {
+  readonly #sender: Sender;
   /** The bytes of the incomplete record, and of the incomplete message. */
   #records = noBytes;
   #messages = noBytes;
   #recordsLeft = chainRecordsMax;
   #keys: RecordKeys | undefined;
-  /** No chain can follow. */
   #isOpen = false;
 
-  /** Takes the next bytes of the client, which can end anywhere. Returns whether OpenSSL may get them. */
+  constructor(sender: keyof typeof senders) {
+    this.#sender = senders[sender];
+  }
+
+  /** No chain can follow. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Takes the next bytes of the sender, which can end anywhere. Returns whether OpenSSL may get them. */
   admitBytes(bytes: Buffer): boolean {
     try {
       if (!this.#isOpen) this.#readRecords(bytes);
@@ -40,7 +61,7 @@ export class ChainGate {
     const [label, , hex = ''] = String(line).trim().split(' ');
     // TLS 1.2 logs this with the last message of the server. In a resumed session, that directly follows the hellos.
     if (label === 'CLIENT_RANDOM') this.#isOpen = true;
-    if (label === 'CLIENT_HANDSHAKE_TRAFFIC_SECRET') {
+    if (label === this.#sender.secret) {
       this.#keys = new RecordKeys(socket.getCipher()?.standardName, Buffer.from(hex, 'hex'));
     }
   }
@@ -75,9 +96,11 @@ export class ChainGate {
       const type = rest.readUInt8(0);
       const end = 4 + rest.readUIntBE(1, 3);
       if (rest.length < end) break;
-      ensure(knownMessages.has(type));
-      if (type === certificate) checkChain(rest.subarray(4, end), this.#keys !== undefined);
-      this.#isOpen = type !== clientHello;
+      const { before, instead } = this.#sender;
+      ensure([...before, certificate, ...instead].includes(type));
+      const isTls13 = this.#keys !== undefined;
+      if (type === certificate) checkChain(readChain(rest.subarray(4, end), isTls13));
+      this.#isOpen = !before.includes(type);
       rest = rest.subarray(end);
     }
     this.#messages = this.#isOpen ? noBytes : copyAlone(rest);

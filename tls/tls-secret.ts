@@ -7,9 +7,11 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { checkCertificateBlock } from './certificate-cost.ts';
+import { checkChain } from './check-chain.ts';
 import {
   certificateEarlyMsMax,
   certificateFileBytesMax,
+  chainCertificatesMax,
   commentedBeginBytesMax,
   keyBlocksMax,
   rsaKeyBytesMax,
@@ -29,8 +31,9 @@ const rsaStart = /^3082.{4}02010[01](?:0282|30[0-7].06092a864886f70d0101(?:01|0a
 
 export function findKeyPairProblem({ certificate, key }: KeyPair): string | undefined {
   try {
-    const [own] = parseCertificates(certificate);
-    const problem = findKeyKindProblem(key);
+    const chain = parseCertificates(certificate);
+    const [own] = chain;
+    const problem = findKeyKindProblem(key) ?? findChainProblem(chain);
     if (problem !== undefined) return problem;
     if (!own.checkPrivateKey(createPrivateKey(key))) {
       return 'has a tls.key that does not belong to tls.crt';
@@ -39,6 +42,16 @@ export function findKeyPairProblem({ certificate, key }: KeyPair): string | unde
     return undefined;
   } catch (error) {
     return `has no valid certificate: ${(error as Error).message}`;
+  }
+}
+
+/** The operator would not talk to a node that presents such a chain. */
+function findChainProblem(chain: readonly X509Certificate[]): string | undefined {
+  try {
+    checkChain(chain.map(({ raw }) => raw));
+    return undefined;
+  } catch {
+    return `has an unusual chain in tls.crt: expected at most ${chainCertificatesMax} certificates, RSA keys of at most 8,192 bits, and few name constraints (docs/security.md#tls)`;
   }
 }
 

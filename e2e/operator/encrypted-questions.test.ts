@@ -6,6 +6,7 @@ import { type MetricsServer, startMetricsServer } from '@r-db/node/metrics/http.
 import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { fetchFigures } from '@r-db/operator/node-client.ts';
 import { formatFigures } from '@r-db/proto/node-figures.ts';
+import { buildCertificate, curveKey, toPem } from '@r-db/tls/testing/build-certificate.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
 
@@ -92,6 +93,13 @@ describe('questions of the operator to a node with certificates', () => {
     ]) {
       expect(await (await fetch(`http://${host}:${port}/${page}`)).text()).to.equal(text);
     }
+  });
+
+  it('end before OpenSSL reads a certificate that can be costly', async () => {
+    const own = makeCertificates('tenant');
+    const costly = toPem(buildCertificate({ key: curveKey('P-256', 'explicit') }));
+    node.setCertificates({ ...own, certificate: own.certificate + costly });
+    expect(await ask(portOf(node.http))).to.equal(undefined);
   });
 
   it('continue after a renewal', async () => {

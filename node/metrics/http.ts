@@ -76,9 +76,12 @@ export async function startMetricsServer(
   return { http: server, setCertificates: (changed) => tls?.update(withPlain(changed)) };
 }
 
-/** Probes of the kubelet and most Prometheus servers use no TLS. */
+/**
+ * Probes of the kubelet and most Prometheus servers use no TLS. OpenSSL would add the authorities to the chain,
+ * and the operator refuses unusual ones.
+ */
 function withPlain(certificates: Certificates): Certificates {
-  return { ...certificates, clients: 'None', acceptsPlain: true };
+  return { ...certificates, authorities: undefined, clients: 'None', acceptsPlain: true };
 }
 
 function probePage(problem: string | undefined): Page {

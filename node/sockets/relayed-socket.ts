@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { ChainGate } from '@r-db/tls/chain-gate.ts';
+import { guardAlerts } from '@r-db/tls/guard-alerts.ts';
 import { checkHellos, hasEncryptedRecord } from './client-hello.ts';
 import { copyChunks, limitReadAhead } from './compact-chunks.ts';
 import { limits } from './limits.ts';
@@ -17,12 +18,9 @@ export interface RelayListener {
  *
  * Node.js checks every signature in a client's chain of certificates, even if no known issuer is among them. It accepts
  * 100 KiB of them, and has no option against that. With an ordinary socket, this work would run without any event.
- *
- * Node.js fails an assertion if TLS sends an alert to such a stream during an empty write, or during the shutdown. A client can
- * cause an alert at any time. So the TLS socket skips empty writes, and gets no input after its shutdown.
  */
 export class RelayedSocket extends Duplex {
-  readonly gate = new ChainGate();
+  readonly gate = new ChainGate('client');
   readonly #socket: Socket;
   readonly #listener: RelayListener;
   /** All bytes so far; undefined: no other hello can follow. */
@@ -90,12 +88,7 @@ export class RelayedSocket extends Duplex {
     for (const name of ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const) {
       Object.defineProperty(secure, name, { value: socket[name] });
     }
-    skipEmptyWrites(secure);
-    const shutDown = secure._final.bind(secure);
-    secure._final = (done) => {
-      this.removeAllListeners('data');
-      shutDown(done);
-    };
+    guardAlerts(secure, this);
     socket.off('readable', this.#onReadable);
     socket.on('data', (bytes: Buffer) => this.#passPieces(bytes));
     this.on('resume', () => this._read());
@@ -131,12 +124,4 @@ export class RelayedSocket extends Duplex {
     this.#socket.destroy();
     done();
   }
-}
-
-function skipEmptyWrites(secure: Socket): void {
-  const { _write, _writev } = secure;
-  secure._write = (chunk, encoding, done) =>
-    chunk.length === 0 ? done() : _write.call(secure, chunk, encoding, done);
-  secure._writev = (parts, done) =>
-    parts.every(({ chunk }) => chunk.length === 0) ? done() : _writev?.call(secure, parts, done);
 }

@@ -1,10 +1,6 @@
-import { generateKeyPairSync } from 'node:crypto';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import {
-  der,
-  makeAuthority,
-  type TestCertificate,
-} from '@r-db/node/server/testing/make-certificate.ts';
+import { makeAuthority, type TestCertificate } from '@r-db/node/server/testing/make-certificate.ts';
+import { buildCertificate, curveKey, rsaKey, toPem } from '@r-db/tls/testing/build-certificate.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { Tls } from '../rdbcluster.ts';
@@ -15,26 +11,11 @@ import { World } from '../testing/world.ts';
 const authority = makeAuthority();
 const tls: Tls = { mode: 'Secret', secretName: 'demo-tls', clientCertificates: 'None' };
 
-const hex = (text: string): Buffer => Buffer.from(text, 'hex');
-const list = (...members: Buffer[]) => der(0x30, ...members);
-
-function buildCertificate(paramEncoding: 'named' | 'explicit', points: number): string {
-  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding });
-  const key = publicKey.export({ type: 'spki', format: 'der' });
-  const algorithm = hex('300506032b6570');
-  const time = der(23, Buffer.from('200101000000Z'));
-  const extension = list(hex('0603551d1f'), der(4, list(hex('3004a002a100'.repeat(points)))));
-  const fields = [hex('a003020102020101'), algorithm, list(), list(time, time), list(), key];
-  const whole = list(list(...fields, der(0xa3, list(extension))), algorithm, hex('030100'));
-  const lines = whole.toString('base64').replace(/.{1,64}/g, '$&\n');
-  return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
-}
-
-const explicitCurve = buildCertificate('explicit', 1);
+const explicitCurve = toPem(buildCertificate({ key: curveKey('P-256', 'explicit') }));
 /** Harmless examples of the kinds that can be costly. OpenSSL also reads the last two, which seem to be other text. */
 const costlyCertificates = [
   explicitCurve,
-  buildCertificate('named', 9),
+  toPem(buildCertificate({ points: 9 })),
   `${'#'.repeat(254)}${explicitCurve.trim()}\v\n`,
   `${explicitCurve.replace('CERTIFICATE', '$&\0').trim()}\v\n`,
 ];
@@ -103,6 +84,17 @@ describe('TLS certificates of a cluster', () => {
       putSecret({ ...own, certificate: own.certificate + costly });
       await world.settle();
       expect(problem()).to.match(/^Secret demo-tls has no valid certificate: expected/);
+    }
+  });
+
+  it('must have a chain that the operator accepts from a node', async () => {
+    const own = authority.issue('demo');
+    world.create({ tls });
+    const longKey = toPem(buildCertificate({ key: rsaKey({ modulus: 2048 }) }));
+    for (const issuers of [authority.certificate.repeat(10), longKey]) {
+      putSecret({ ...own, certificate: own.certificate + issuers });
+      await world.settle();
+      expect(problem()).to.match(/^Secret demo-tls has an unusual chain in tls.crt: expected/);
     }
   });
 
