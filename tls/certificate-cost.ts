@@ -18,15 +18,14 @@ const distributionPoints = '551d1f';
 /** RSA and RSA-PSS. */
 const rsaAlgorithms: ReadonlySet<string> = new Set(['2a864886f70d010101', '2a864886f70d01010a']);
 const ellipticCurve = '06072a8648ce3d0201';
-/** Algorithms with all their parameters. Another curve can have very costly square roots. */
+/**
+ * Algorithms with all their parameters. Another curve can have very costly square roots. A TLS client of Node.js 24.21
+ * also crashes if a trusted chain has a curve without a name of the NIST, such as secp256k1 or a brainpool curve.
+ */
 const fixedAlgorithms: ReadonlySet<string> = new Set([
   `${ellipticCurve}06082a8648ce3d030107`, // P-256
   `${ellipticCurve}06052b81040022`, // P-384
   `${ellipticCurve}06052b81040023`, // P-521
-  `${ellipticCurve}06052b8104000a`, // secp256k1
-  `${ellipticCurve}06092b2403030208010107`, // brainpoolP256r1
-  `${ellipticCurve}06092b240303020801010b`, // brainpoolP384r1
-  `${ellipticCurve}06092b240303020801010d`, // brainpoolP512r1
   '06032b6570', // Ed25519
   '06032b6571', // Ed448
   '0609608648016503040311', // ML-DSA-44

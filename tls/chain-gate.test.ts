@@ -1,4 +1,4 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type ConnectionOptions, connect, DEFAULT_CIPHERS } from 'node:tls';
@@ -40,19 +40,23 @@ const ordinary = buildCertificate();
 const explicit = buildCertificate({ key: curveKey('P-256', 'explicit') });
 
 describe('the gate for chains of certificates', () => {
-  it('admits ordinary keys', () => {
-    const brainpool = [256, 384, 512].map((bits) => `brainpoolP${bits}r1`);
+  it('admits ordinary keys, which Node.js can describe without a crash', () => {
     const kinds = ['ed25519', 'ed448', 'ml-dsa-44', 'ml-dsa-65', 'ml-dsa-87', 'rsa', 'rsa-pss'];
     const keys = [
-      ...['P-256', 'P-384', 'P-521', 'secp256k1', ...brainpool].map((name) => curveKey(name)),
+      ...['P-256', 'P-384', 'P-521'].map((name) => curveKey(name)),
       ...kinds.map((kind) => keyOf(generateKeyPairSync(kind as 'rsa', { modulusLength: 512 }))),
       rsaKey({}),
     ];
-    expect(keys.map((key) => admitsChain(buildCertificate({ key })))).not.to.include(false);
+    for (const certificate of keys.map((key) => buildCertificate({ key }))) {
+      expect(admitsChain(certificate)).to.equal(true);
+      expect(new X509Certificate(certificate).toLegacyObject().raw).to.deep.equal(certificate);
+    }
   });
 
   for (const [name, fields] of Object.entries({
     'a curve with costly square roots': { key: curveKey('P-224') },
+    'the curve secp256k1': { key: curveKey('secp256k1') },
+    'a brainpool curve': { key: curveKey('brainpoolP256r1') },
     'a long modulus': { key: rsaKey({ modulus: 2048 }) },
     'a long exponent': { key: rsaKey({ exponent: 384 }) },
     'a long name': { issuer: list(Buffer.alloc(certificateNameBytesMax + 1)) },

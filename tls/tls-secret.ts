@@ -147,7 +147,8 @@ function checkBlock(block: string): void {
   try {
     checkCertificateBlock(Buffer.from(content, 'base64'));
   } catch (error) {
-    const text = 'expected undamaged certificates with usual keys and names (docs/security.md#tls)';
+    const text =
+      'expected undamaged certificates with usual names, and keys such as RSA or P-256 (docs/security.md#tls)';
     throw new Error(text, { cause: error });
   }
 }

@@ -12,10 +12,11 @@ const authority = makeAuthority();
 const tls: Tls = { mode: 'Secret', secretName: 'demo-tls', clientCertificates: 'None' };
 
 const explicitCurve = toPem(buildCertificate({ key: curveKey('P-256', 'explicit') }));
-/** Harmless examples of the kinds that can be costly. OpenSSL also reads the last two, which seem to be other text. */
+/** Harmless examples of the kinds that can be costly, or crash a client. OpenSSL also reads the last two, which seem to be other text. */
 const costlyCertificates = [
   explicitCurve,
   toPem(buildCertificate({ points: 9 })),
+  toPem(buildCertificate({ key: curveKey('brainpoolP384r1') })),
   `${'#'.repeat(254)}${explicitCurve.trim()}\v\n`,
   `${explicitCurve.replace('CERTIFICATE', '$&\0').trim()}\v\n`,
 ];
