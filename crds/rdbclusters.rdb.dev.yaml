@@ -270,7 +270,8 @@ spec:
                     limits:
                       description: >-
                         Maximal resources of a node. `memory` is required, at least 512Mi. Write half a core as
-                        500m, because Kubernetes refuses fractions such as 0.5 here.
+                        500m, because Kubernetes refuses fractions such as 0.5 here. `ephemeral-storage` is optional,
+                        and at least 64Mi, because the logs count against it.
                       type: object
                       maxProperties: 16
                       additionalProperties:

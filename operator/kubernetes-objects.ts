@@ -45,6 +45,8 @@ export interface Pod extends KubernetesObject {
   readonly spec?: JsonObject & { readonly nodeName?: string; readonly schedulerName?: string };
   readonly status?: JsonObject & {
     readonly phase?: string;
+    readonly reason?: string;
+    readonly message?: string;
     readonly hostIP?: string;
     readonly podIP?: string;
     readonly conditions?: readonly (JsonObject & PodCondition)[];

@@ -209,6 +209,10 @@ export const limits = {
    * would look like a fault.
    */
   podStartMs: 15_000,
+  /** The logs of a node count against `ephemeral-storage`. By default, the kubelet keeps five files of 10 MiB. */
+  ephemeralStorageMebibytesMin: 64,
+  /** Characters of the kubelet's reason for an eviction that the operator remembers. */
+  evictionMessageCharactersMax: 200,
   /** With this many restarts, a container that runs but is not ready counts as crashing. */
   podRestartsMin: 2,
   /**

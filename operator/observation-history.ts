@@ -3,12 +3,14 @@
  * ended, and since when a pod is missing. They only make the operator faster or more certain. After
  * a restart it knows less and waits longer, but makes the same decisions.
  */
+import { hash } from 'node:crypto';
 import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import { type Member, memberText } from '@r-db/proto/leases.ts';
 import { setBounded } from './bounded-map.ts';
-import type { Pod } from './kubernetes-objects.ts';
+import { annotationOf, type Pod } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { MoveProgress } from './move-progress.ts';
+import { annotations } from './object-names.ts';
 import { OperationAverages } from './operation-averages.ts';
 import { addSample, type LoadHistory, type LoadSample } from './plan/load-history.ts';
 import type { Grant } from './plan/plan-users.ts';
@@ -37,6 +39,7 @@ export class ObservationHistory {
   readonly #leaseChecksMs = new Map<string, number>();
   readonly #podOfMember = new Map<string, string>();
   readonly #hasPodEnded = new Map<string, true>();
+  readonly #evictions = new Map<string, string>();
   readonly #claimedEnds = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
@@ -64,6 +67,16 @@ export class ObservationHistory {
   recordPod(pod: Pod): void {
     const { uid } = pod.metadata;
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
+    const { reason, message = '' } = pod.status ?? {};
+    if (reason !== 'Evicted') return;
+    // A slice alone would keep the whole message in memory.
+    const start = structuredClone(message.slice(0, limits.evictionMessageCharactersMax).trim());
+    setBounded(this.#evictions, evictionKeyOf(pod), start);
+  }
+
+  /** Returns the kubelet's message if it has evicted a pod with the same name and template. */
+  findEviction(pod: Pod): string | undefined {
+    return this.#evictions.get(evictionKeyOf(pod));
   }
 
   /** Records that the kubelet has reported the end of this pod. */
@@ -229,6 +242,12 @@ export class ObservationHistory {
   forgetFact(fact: string): void {
     this.#firstNoticedMs.delete(fact);
   }
+}
+
+/** The annotation can have any length. */
+function evictionKeyOf(pod: Pod): string {
+  const { namespace, name } = pod.metadata;
+  return hash('sha256', `${namespace}/${name}/${annotationOf(pod, annotations.templateHash)}`);
 }
 
 /**

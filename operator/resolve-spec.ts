@@ -56,6 +56,7 @@ export function resolveSpec(cluster: RDbCluster, splits = 0): Resolved {
   const memoryLimitBytes = memoryLimitOf(spec);
   const problems = [
     ...findProblems(cluster, threads, memoryLimitBytes),
+    ...findStorageProblems(spec),
     ...findSplitProblems(cluster, splits),
   ];
   const persistence = persistenceOf(spec, memoryLimitBytes);
@@ -158,6 +159,17 @@ function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: nu
     problems.push(`resources.limits.memory must be at least ${neededMebibytes}Mi for ${advice}`);
   }
   return problems;
+}
+
+/** The kubelet would evict each pod some seconds after it is ready. A rollout can be complete by then. */
+function findStorageProblems({ resources }: RDbClusterSpec): string[] {
+  const limit = resources.limits?.['ephemeral-storage'];
+  const least = limits.ephemeralStorageMebibytesMin;
+  if (limit === undefined || (unitsRoundedUp(limit) ?? 0) >= least * mebibyte) return [];
+  return [
+    `resources.limits.ephemeral-storage is ${limit}, so Kubernetes would evict the pods for their logs: ` +
+      `set at least ${least}Mi, or remove it`,
+  ];
 }
 
 /** `splits` includes a planned one, which the status doesn't show. Nodes complete it without the operator. */

@@ -1,6 +1,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { World } from '../testing/world.ts';
@@ -179,6 +180,88 @@ describe('replacing nodes with several copies', () => {
     world.kubernetes.stuck.clear();
     await world.settle();
     expect(deleted).to.deep.equal(['demo-2', 'demo-1', 'demo-0']);
+  });
+
+  describe('after a new pod has failed', () => {
+    let deleted: string[];
+    beforeEach(async () => {
+      deleted = deletions();
+      world.editSpec({ image: 'rdb.dev/r-db:next' });
+      await world.reconcile();
+      world.kubernetes.act();
+      await world.reconcile();
+      world.kubernetes.stuck.add('demo-2');
+      await world.settle();
+      world.kubernetes.stuck.clear();
+    });
+
+    function evictNewPod(): void {
+      const status = { phase: 'Failed', reason: 'Evicted', message: 'Too much storage. ' };
+      world.tools.history.recordPod({ ...world.get(resourceTypes.Pod, 'demo-2'), status });
+      world.kubernetes.removePod('demo-2');
+    }
+
+    function reportRestarts(restartCount: number): void {
+      const lastState = { terminated: { exitCode: 137, reason: 'OOMKilled' } };
+      const containerStatuses = [{ name: 'node', ready: true, restartCount, lastState }];
+      const change = (pod: Pod) => ({ ...pod, status: { ...pod.status, containerStatuses } });
+      world.edit(resourceTypes.Pod, 'demo-2', change, 'status');
+    }
+
+    it('keeps the old pods while the kubelet evicts it again and again', async () => {
+      for (let count = 0; count < 5; count++) {
+        evictNewPod();
+        await world.settle();
+        world.offsetMs += limits.unhealthyAfterMs / 2;
+        await world.settle();
+      }
+      expect(new Set(deleted)).to.deep.equal(new Set(['demo-2']));
+      expect(world.condition('Progressing')?.message).to.match(
+        /until demo-2 has been ready for a minute.*\(evicted: Too much storage.\)$/,
+      );
+      await world.passMinutes(1);
+      expect(deleted.slice(-2)).to.have.members(['demo-1', 'demo-0']);
+    });
+
+    it('waits for a minute after repeated crashes', async () => {
+      reportRestarts(limits.podRestartsMin);
+      await world.settle();
+      expect(deleted).to.deep.equal(['demo-2']);
+      expect(world.condition('Progressing')?.message).to.contain('exit code 137, OOMKilled');
+      await world.passMinutes(1);
+      expect(deleted).to.have.length(3);
+    });
+
+    it('continues after a single restart', async () => {
+      reportRestarts(1);
+      await world.settle();
+      expect(deleted).to.have.length(3);
+    });
+
+    it('applies a corrected template at once', async () => {
+      evictNewPod();
+      await world.settle();
+      world.editSpec({ image: 'rdb.dev/r-db:corrected' });
+      await world.settle();
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+    });
+  });
+
+  it('refuses a limit of ephemeral storage that the logs would exceed', async () => {
+    const deleted = deletions();
+    const setLimit = async (limit: string | number) => {
+      world.editSpec({ resources: { limits: { memory: '1Gi', 'ephemeral-storage': limit } } });
+      await world.settle();
+    };
+    for (const limit of [0, '1', '500m', '63Mi']) {
+      await setLimit(limit);
+      expect(world.condition('ConfigurationValid')?.message).to.contain(
+        `resources.limits.ephemeral-storage is ${limit},`,
+      );
+    }
+    expect(deleted).to.deep.equal([]);
+    await setLimit('64Mi');
+    expect(deleted).to.have.length(3);
   });
 
   it('starts with the node that leads the fewest shards', async () => {

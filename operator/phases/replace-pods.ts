@@ -8,7 +8,7 @@ import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { lacksShardLease } from '../plan/missing-leases.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
-import { isReady, mayRunNode } from '../plan/pod-health.ts';
+import { describeCrashes, isReady, mayRunNode, waitingSinceMs } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { interimTemplateOf } from './apply-statefulset.ts';
 import { confirmSurvival } from './confirm-survival.ts';
@@ -34,7 +34,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const toMount = await findNodeToMount(context, template);
   findings.replacement =
     toMount === undefined || planned.kind === 'done'
-      ? spareLeavingPods(context, replacement)
+      ? awaitStablePods(context, spareLeavingPods(context, replacement))
       : { kind: 'replace', node: toMount, outdated: planned.outdated };
   if (findings.replacement.kind !== 'replace' || cluster.spec.paused || statefulSet === undefined) {
     return;
@@ -61,6 +61,23 @@ export async function replaceNextPod(context: Context): Promise<void> {
     message: `Deleting pod ${name}, so that a new one starts with template ${hash}`,
     occasion: `${pod.metadata.uid} ${hash}`,
   });
+}
+
+/** A wrong template can end a pod after it was ready. So a new pod that has failed must stay ready, before a good one goes. */
+function awaitStablePods(context: Context, replacement: Replacement): Replacement {
+  if (replacement.kind !== 'replace' || !isReady(replacement.node.pod)) return replacement;
+  const { observed, findings, tools, nowMs } = context;
+  const { outdated } = replacement;
+  for (const { name, pod } of observed.nodes) {
+    if (pod === undefined || !isReady(pod) || outdated.includes(name)) continue;
+    const eviction = tools.history.findEviction(pod);
+    const text = eviction === undefined ? describeCrashes(pod) : `evicted: ${eviction}`;
+    const leftMs = waitingSinceMs(pod) + limits.unhealthyAfterMs - nowMs;
+    if (text === undefined || !(leftMs > 0)) continue;
+    requestRecheck(findings, leftMs);
+    return { kind: 'wait', outdated, underReplicated: [], failure: { node: name, text } };
+  }
+  return replacement;
 }
 
 /** A restart would only delay pods that go soon. So they get some time, unless the scale-in is refused. */

@@ -198,6 +198,10 @@ export function replacementText(context: Context): string {
   if (replacement.kind === 'wait' && replacement.mayLeave === true) {
     return `Nodes to replace: ${namesText(outdated)}; waiting a few minutes, because they leave the cluster`;
   }
+  if (replacement.kind === 'wait' && replacement.failure !== undefined) {
+    const { node, text } = replacement.failure;
+    return `Nodes to replace: ${namesText(outdated)}; waiting until ${node} has been ready for a minute, because it has failed with the new template (${text})`;
+  }
   const awaited = awaitedSecretsText(context);
   if (awaited !== undefined) {
     return `Nodes to replace: ${namesText(outdated)}; waiting until ${awaited}`;

@@ -61,6 +61,15 @@ export function isNodeCrashing(pod: Pod): boolean {
   return (container?.restartCount ?? 0) > 0 && !passesProbe(pod) && !isTerminating(pod);
 }
 
+/** Describes the restarts of the node in this pod, unless they are rare enough to be accidents. */
+export function describeCrashes({ status }: Pod): string | undefined {
+  const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  if (container === undefined || (container.restartCount ?? 0) < limits.podRestartsMin) {
+    return undefined;
+  }
+  return `${container.restartCount} restarts${describeLastExit(container)}`;
+}
+
 export function mountsSecret(pod: Pod, secretName: string): boolean {
   const { volumes = [] } = (pod.spec ?? {}) as {
     readonly volumes?: readonly { readonly secret?: { readonly secretName?: string } }[];
@@ -132,7 +141,7 @@ export function podFault(pod: Pod, nowMs: number): PodFault {
  * Returns the time since which the pod could have become ready: its last change of host or
  * readiness, else its creation.
  */
-function waitingSinceMs(pod: Pod): number {
+export function waitingSinceMs(pod: Pod): number {
   const times = ['Ready', 'PodScheduled'].flatMap(
     (type) => conditionOf(pod, type)?.lastTransitionTime ?? [],
   );
