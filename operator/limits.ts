@@ -308,6 +308,8 @@ export const limits = {
   /** All input of a TLS connection with a node: that answer, its records, and the handshake. */
   nodeInputBytesMax: 3.25 * 1024 ** 2,
   replicasTimeoutMs: 2_000,
+  /** Input from a pod before its response begins. Our servers send about 200 bytes. */
+  podHeadBytesMax: 16 * 1024,
   /**
    * Part of a node's memory budget above which the node counts as full. A node with long values
    * refuses the next one before it exceeds this. Below it, no write is refused.

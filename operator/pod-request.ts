@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import type { Socket } from 'node:net';
+import { limits } from './limits.ts';
 
 interface PodRequest {
   readonly path: string;
@@ -21,22 +22,31 @@ export async function sendRequest(
     ...{ path, signal, headers: { ...headers, host: 'node', connection: 'close' } },
     createConnection: () => socket,
   }).end();
+  let hasResponse = false;
+  sent.once('response', () => (hasResponse = true));
+  // Node.js skips any number of empty lines and interim responses. Its parser runs before this listener.
+  sent.once('socket', () =>
+    socket.on('data', () => {
+      if (!hasResponse && socket.bytesRead > limits.podHeadBytesMax) socket.destroy();
+    }),
+  );
   // After the status 101, Node.js closes the request without a response or an error, and ignores its signal.
   const [response] = (await once(sent, 'response', { signal })) as [IncomingMessage];
   return response;
 }
 
-/** Returns undefined if the body is longer than `bytesMax`. */
+/**
+ * Returns undefined unless the response announces a length of at most `bytesMax`. All our servers announce one.
+ * Without it, a pod could send millions of tiny chunks, and each costs processor time.
+ */
 export async function readBounded(
   response: IncomingMessage,
   bytesMax: number,
 ): Promise<Buffer | undefined> {
-  const chunks: Uint8Array[] = [];
+  const length = Number(response.headers['content-length'] ?? Infinity);
+  if (length > bytesMax) return undefined;
+  const body = Buffer.alloc(length);
   let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Uint8Array>) {
-    bytes += chunk.byteLength;
-    if (bytes > bytesMax) return undefined;
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+  for await (const chunk of response as AsyncIterable<Buffer>) bytes += chunk.copy(body, bytes);
+  return body.subarray(0, bytes);
 }
