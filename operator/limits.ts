@@ -286,6 +286,8 @@ export const limits = {
    */
   figuresFirstMs: 1_000,
   figuresTimeoutMs: 2_000,
+  /** Size of a node's figures: 1,024 shards of less than 128 bytes each. More: 32 answers at once can exhaust the memory. */
+  figuresBytesMax: 256 * 1024,
   /** Older figures don't describe the present. Three collections may fail. */
   figuresFreshMs: 45_000,
   /**

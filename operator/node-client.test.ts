@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { shardsMax } from '@r-db/proto/limits.ts';
 import { formatFigures, parseFigures } from '@r-db/proto/node-figures.ts';
 import { acceptQuestion, proofHeader } from '@r-db/proto/operator-questions.ts';
 import { expect } from 'chai';
@@ -57,6 +58,27 @@ describe('the answer of a node to the operator', () => {
     expect(changed).to.equal(undefined);
     const moved = await ask((_, response) => response.writeHead(302, { location: '/' }).end());
     expect(moved).to.equal(undefined);
+  });
+
+  it('is refused if it is far longer than any figures', async () => {
+    const long = Buffer.concat([body, Buffer.alloc(1024 ** 2, ' ')]);
+    const answer = await ask(({ headers }, response) => {
+      const sign = acceptQuestion([key], headers[proofHeader] as string, question);
+      response.setHeader(proofHeader, sign?.(long) ?? '').end(long);
+    });
+    expect(answer).to.equal(undefined);
+  });
+
+  it('is accepted with the longest figures of all shards', async () => {
+    const most = 2 ** 53;
+    const shard = { shard: shardsMax, keys: most, bytes: most, operationsPerSecond: 1e-5 / 3 };
+    const longest = { ...figures, led: Array(shardsMax).fill(shard) };
+    const long = Buffer.from(formatFigures(longest));
+    const answer = await ask(({ headers }, response) => {
+      const sign = acceptQuestion([key], headers[proofHeader] as string, question);
+      response.setHeader(proofHeader, sign?.(long) ?? '').end(long);
+    });
+    expect(answer).to.deep.equal(longest);
   });
 
   for (const head of [

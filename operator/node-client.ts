@@ -27,12 +27,20 @@ export interface NodeTarget extends Omit<Question, 'path' | 'channel'> {
   readonly usesTls: boolean;
 }
 
+interface Page {
+  readonly path: string;
+  readonly bytesMax: number;
+}
+
+const figuresPage: Page = { path: '/figures', bytesMax: limits.figuresBytesMax };
+const replicasPage: Page = { path: '/replicas', bytesMax: limits.replicasBytesMax };
+
 /** Returns undefined if the node does not answer in time, or does not prove its identity. */
 export async function fetchFigures(
   node: NodeTarget,
   timeoutMs: number,
 ): Promise<NodeFigures | undefined> {
-  const text = await requestPage(node, '/figures', timeoutMs);
+  const text = await requestPage(node, figuresPage, timeoutMs);
   return text === undefined ? undefined : parseFigures(text);
 }
 
@@ -41,13 +49,13 @@ export async function fetchReplicas(
   node: NodeTarget,
   timeoutMs: number,
 ): Promise<NodeReplicas | undefined> {
-  const text = await requestPage(node, '/replicas', timeoutMs);
+  const text = await requestPage(node, replicasPage, timeoutMs);
   return text === undefined ? undefined : parseReplicas(text);
 }
 
 async function requestPage(
   { address, keys, usesTls, ...target }: NodeTarget,
-  path: string,
+  { path, bytesMax }: Page,
   timeoutMs: number,
 ): Promise<string | undefined> {
   const signal = AbortSignal.timeout(timeoutMs);
@@ -57,7 +65,7 @@ async function requestPage(
     const question = askQuestion(keys, { ...target, path, channel: channelOf(socket) });
     const headers = { [proofHeader]: question.header };
     const response = await sendRequest(socket, { path, headers, signal });
-    const body = await readBounded(response, limits.replicasBytesMax);
+    const body = await readBounded(response, bytesMax);
     if (response.statusCode !== 200 || body === undefined) return undefined;
     const proof = response.headers[proofHeader];
     const isProven = question.isAnsweredBy(typeof proof === 'string' ? proof : undefined, body);
