@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { inSyncIncarnationsMax } from './limits.ts';
 import { formatReplicas, type NodeReplicas, parseReplicas } from './node-replicas.ts';
 
 const incarnation = '0123456789abcdef';
@@ -44,6 +45,16 @@ const answer: NodeReplicas = {
 describe('the answer to GET /replicas', () => {
   it('survives formatting and parsing', () => {
     expect(parseReplicas(formatReplicas(answer))).to.deep.equal(answer);
+  });
+
+  it('is rejected if an in-sync set is larger than that of any Lease', () => {
+    const parseWith = (members: number) => {
+      const inSync = Array(members).fill({ node: 'demo-0', incarnation });
+      const replicas = answer.replicas.map((replica) => ({ ...replica, inSync }));
+      return parseReplicas(formatReplicas({ ...answer, replicas }));
+    };
+    expect(parseWith(inSyncIncarnationsMax)).not.to.equal(undefined);
+    expect(parseWith(inSyncIncarnationsMax + 1)).to.equal(undefined);
   });
 
   it('is rejected if any part is invalid', () => {

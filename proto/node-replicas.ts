@@ -6,7 +6,7 @@
 import type { StoredCopyName } from './choose-copy.ts';
 import { memberText } from './lease-content.ts';
 import { isRecord, type Member, memberOf } from './lease-fields.ts';
-import { shardsMax, slotCount, storedNamesMax } from './limits.ts';
+import { inSyncIncarnationsMax, shardsMax, slotCount, storedNamesMax } from './limits.ts';
 
 export interface ReplicaState {
   readonly shard: number;
@@ -90,7 +90,7 @@ function replicaOf(json: unknown): ReplicaState | undefined {
   const { shard, leading, epoch, generation, lastEpoch, lastSequence, leaseLost, revision, slots } =
     json;
   const { splitEpoch, firstSlot, parent } = json;
-  const inSync = listOf(json['inSync'], shardsMax, (text) =>
+  const inSync = listOf(json['inSync'], inSyncIncarnationsMax, (text) =>
     typeof text === 'string' ? memberOf(text) : undefined,
   );
   const isStored = json['storedCopy'] !== undefined;
