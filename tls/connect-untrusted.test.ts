@@ -19,19 +19,24 @@ async function connectTo(server: Server): Promise<Socket> {
 
 interface Visit extends TlsOptions {
   readonly answer?: string;
+  /** The most bytes of the answer in one record. */
+  readonly recordBytes?: number;
+  readonly inputBytesMax?: number;
   /** Passes on the bytes of the server. */
   readonly pass?: (bytes: Buffer, client: Socket) => unknown;
   readonly onSecure?: (secure: Socket, socket: Socket) => void;
 }
 
 /** Returns the text that arrives before the connection closes. */
-async function visit({ answer = 'hello', pass, onSecure, ...options }: Visit): Promise<string> {
-  await using server = createTlsServer({ cert: own.certificate, key: own.key, ...options }, (one) =>
-    one
-      .on('error', () => undefined)
-      .resume()
-      .end(answer),
-  );
+async function visit(given: Visit): Promise<string> {
+  const { answer = 'hello', recordBytes, inputBytesMax = 100_000, ...rest } = given;
+  const { pass, onSecure, ...options } = rest;
+  await using server = createTlsServer({ cert: own.certificate, key: own.key, ...options });
+  server.on('secureConnection', (one) => {
+    if (recordBytes !== undefined) one.setMaxSendFragment(recordBytes);
+    one.on('error', () => undefined).resume();
+    one.end(answer);
+  });
   const toServer = await connectTo(server);
   await using proxy = createServer({ noDelay: true }, (client) => {
     let passed = Promise.resolve<unknown>(undefined);
@@ -43,7 +48,7 @@ async function visit({ answer = 'hello', pass, onSecure, ...options }: Visit): P
     client.on('data', (bytes) => toServer.write(bytes));
   });
   const socket = await connectTo(proxy);
-  const secure = connectUntrusted(socket, 100_000);
+  const secure = connectUntrusted(socket, inputBytesMax);
   let text = '';
   secure.on('data', (bytes) => (text += bytes));
   secure.on('secureConnect', () => onSecure?.(secure, socket));
@@ -88,6 +93,12 @@ describe('a connection to an untrusted server', () => {
     expect(await visit({ ecdhCurve: 'ffdhe3072' })).to.equal('');
     expect(await visit({ answer: 'x'.repeat(90_000) })).to.have.length(90_000);
     expect((await visit({ answer: 'x'.repeat(200_000) })).length).to.be.below(100_000);
+  });
+
+  it('closes at too much input that is no data', async () => {
+    const long = { answer: 'x'.repeat(6_000_000), inputBytesMax: 7_000_000 };
+    expect((await visit(long)).length).to.equal(long.answer.length);
+    expect((await visit({ ...long, recordBytes: 512 })).length).to.be.below(4_000_000);
   });
 
   it('closes if the server ends during the handshake', async () => {

@@ -4,10 +4,12 @@ import { Duplex } from 'node:stream';
 import { connect, type TLSSocket } from 'node:tls';
 import { ChainGate } from './chain-gate.ts';
 import { guardAlerts } from './guard-alerts.ts';
+import { overheadBytesMax } from './limits.ts';
 
 /**
  * Returns a connection with TLS 1.3, which now owns `socket`. It doesn't authenticate the server, so the caller must.
- * It closes if the server sends a chain that `checkChain` refuses, or more than `inputBytesMax` in total.
+ * It closes if the server sends a chain that `checkChain` refuses, more than `inputBytesMax` in total,
+ * or more than `overheadBytesMax` in addition to its data.
  */
 export function connectUntrusted(socket: Socket, inputBytesMax: number): TLSSocket {
   const relay = new ServerRelay(socket, inputBytesMax);
@@ -20,9 +22,20 @@ export function connectUntrusted(socket: Socket, inputBytesMax: number): TLSSock
   });
   secure.on('keylog', (line) => relay.gate.addSecret(line, secure));
   guardAlerts(secure, relay);
+  limitOverhead(secure, relay);
   // The server can cause an error between two steps of the caller, while nothing else listens.
   secure.on('error', () => secure.destroy());
   return secure;
+}
+
+/** New keys, session tickets and tiny records cost far more than data. TLS gets each part before this listener. */
+function limitOverhead(secure: TLSSocket, relay: Duplex): void {
+  let inputBytes = 0;
+  relay.on('data', (part: Buffer) => {
+    inputBytes += part.length;
+    if (inputBytes - secure.bytesRead <= overheadBytesMax) return;
+    relay.pause().destroy(new Error('the server sent too much that is no data'));
+  });
 }
 
 class ServerRelay extends Duplex {

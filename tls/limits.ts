@@ -30,6 +30,12 @@ export const chainCertificatesMax = 10;
 /** Records until the end of a chain. Enough for 16 KiB in records of 256 bytes. More: decryption takes longer. */
 export const chainRecordsMax = 80;
 
+/**
+ * Input from an untrusted server that is no data. OpenSSL accepts a chain of 100 KiB, and the last record can be incomplete.
+ * More: changes of keys take longer, about 0.6 ms for each KiB.
+ */
+export const overheadBytesMax = 128 * 1024;
+
 /** RSA keys in a chain: 8,192 and 32 bits, and a byte for the sign. Larger: signatures take longer. */
 export const rsaModulusBytesMax = 1025;
 export const rsaExponentBytesMax = 5;
