@@ -3,7 +3,7 @@
 /** Longest time by which a certificate can begin in the future, because the clock of its issuer can be ahead. */
 export const certificateEarlyMsMax = 10_000;
 
-/** Length of `tls.crt` and `ca.crt`. Nodes ignore longer files (`configurationFileBytesMax`), so the operator must report them. */
+/** Length of `tls.crt`, `tls.key` and `ca.crt`. Nodes ignore longer files (`configurationFileBytesMax`), so the operator must report them. */
 export const certificateFileBytesMax = 512 * 1024;
 
 /** The subject or issuer of a certificate. Ordinary ones have up to 200 bytes. */

@@ -2,6 +2,7 @@ import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { certificateFileBytesMax } from './limits.ts';
 import { findAuthoritiesProblem, findKeyKindProblem } from './tls-secret.ts';
 
 const toPem = (label: string, der: Buffer): string =>
@@ -29,6 +30,11 @@ describe('the kind of a private key', () => {
     }
   });
 
+  it("can't be in a file that nodes ignore because of its length", () => {
+    const text = `${'ä'.repeat(certificateFileBytesMax / 2)}\n${toPem('PRIVATE KEY', toDer(ec))}`;
+    expect(findKeyKindProblem(text)).to.match(/tls.key: expected at most 524288 bytes/);
+  });
+
   it("can't be one for which OpenSSL computes for an unbounded time", () => {
     const dsa = toDer(
       generateKeyPairSync('dsa', { modulusLength: 2048, divisorLength: 256 }).privateKey,
@@ -49,6 +55,11 @@ describe('the kind of a private key', () => {
 });
 
 describe('the authorities of a Secret', () => {
+  it("can't be in a file that nodes ignore because of its length", () => {
+    const text = `# ${'ä'.repeat(certificateFileBytesMax / 2)}\n${rootCertificates[0]}`;
+    expect(findAuthoritiesProblem(text)).to.match(/ca.crt: expected at most 524288 bytes/);
+  });
+
   it('can be all public ones', () => {
     expect(findAuthoritiesProblem(rootCertificates.join('\n'))).to.equal(undefined);
   });

@@ -60,6 +60,9 @@ function findChainProblem(chain: readonly X509Certificate[]): string | undefined
  * With a long key that takes minutes, during which the operator serves no tenant.
  */
 export function findKeyKindProblem(key: string): string | undefined {
+  if (Buffer.byteLength(key) > certificateFileBytesMax) {
+    return `has no valid tls.key: expected at most ${certificateFileBytesMax} bytes`;
+  }
   // OpenSSL also finds keys under other labels, such as `DSA PARAMETERS`.
   const [, ...blocks] = key.split('-----BEGIN ');
   const others = blocks.filter((block) => !block.startsWith('CERTIFICATE-----'));
@@ -111,7 +114,7 @@ function describeInvalidTime(certificate: X509Certificate, nowMs: number): strin
 
 /** Throws if there is no certificate, or a damaged one. OpenSSL must get no certificate of a Secret before this check. */
 export function parseCertificates(text: string): [X509Certificate, ...X509Certificate[]] {
-  if (text.length > certificateFileBytesMax) {
+  if (Buffer.byteLength(text) > certificateFileBytesMax) {
     throw new Error(`expected at most ${certificateFileBytesMax} bytes`);
   }
   // For OpenSSL, a zero byte ends a label.
