@@ -2,7 +2,7 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type ConnectionOptions, connect, DEFAULT_CIPHERS } from 'node:tls';
-import { der, makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
+import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { cipherSuite, sealFirstRecord } from '@r-db/node/sockets/testing/tls-records.ts';
 import { TlsAcceptor } from '@r-db/node/sockets/tls-acceptor.ts';
 import { expect } from 'chai';
@@ -23,6 +23,7 @@ import {
   rsaKey,
   toPem,
 } from './testing/build-certificate.ts';
+import { der } from './testing/encode-der.ts';
 
 const vector = (bytes: Buffer, width: number) =>
   hex(bytes.length.toString(16).padStart(2 * width, '0') + bytes.toString('hex'));

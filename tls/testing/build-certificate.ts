@@ -1,6 +1,6 @@
 /** Builds certificates without a valid signature, as harmless examples of the kinds that can be costly. */
 import { generateKeyPairSync, type KeyPairKeyObjectResult, X509Certificate } from 'node:crypto';
-import { der } from '@r-db/node/server/testing/make-certificate.ts';
+import { der } from './encode-der.ts';
 
 export const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 export const list = (...members: Buffer[]) => der(0x30, ...members);

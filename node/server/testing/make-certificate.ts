@@ -1,5 +1,6 @@
 /** Makes certificates for tests, without programs or packages. */
 import { generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { der } from '@r-db/tls/testing/encode-der.ts';
 
 export interface TestCertificate {
   /** PEM */
@@ -29,15 +30,6 @@ const objects = {
   extendedKeyUsage: '551d25',
   serverAuth: '2b06010505070301',
 };
-
-/** Encodes one element of ASN.1. Java checks signatures only if each length has no leading zeros. */
-export function der(tag: number, ...content: readonly Uint8Array[]): Buffer {
-  const body = Buffer.concat(content);
-  const hex = body.length.toString(16);
-  const length = Buffer.from(hex.padStart(hex.length + (hex.length % 2), '0'), 'hex');
-  const size = body.length < 128 ? length : [0x80 + length.length, ...length];
-  return Buffer.concat([Buffer.from([tag, ...size]), body]);
-}
 
 const object = (hex: string): Buffer => der(tags.object, Buffer.from(hex, 'hex'));
 const algorithm = der(tags.list, object(objects.ecdsaWithSha256));
