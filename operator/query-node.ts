@@ -2,7 +2,7 @@
 import type { NodeReplicas } from '@r-db/proto/node-replicas.ts';
 import { parsePeerKeys } from '@r-db/proto/peer-keys.ts';
 import type { NodeTarget } from './node-client.ts';
-import { ports } from './object-names.ts';
+import { objectNames, ports } from './object-names.ts';
 import type { ObservedNode } from './observe-cluster.ts';
 import type { RDbCluster } from './rdbcluster.ts';
 import type { Context, Tools } from './reconcile-context.ts';
@@ -19,17 +19,16 @@ export async function fetchReplicasOf(
   return isFromNode ? answer : undefined;
 }
 
-/** Returns undefined if the address of the node or the key of its cluster is unknown. */
+/** Returns undefined if the node has not announced its addresses, or the key of its cluster is unknown. */
 export function targetOf(
   { history }: Pick<Tools, 'history'>,
   { metadata }: RDbCluster,
   { name, lease, pod }: ObservedNode,
 ): NodeTarget | undefined {
-  // The Lease has no address for the metrics port. All addresses have the same host, and the
-  // operator sets the port itself.
-  const host = lease?.content?.addresses?.grpc[0]?.host;
   const keys = parsePeerKeys(history.knownPeerSecret(metadata.uid)?.peerKey);
-  if (host === undefined || keys.length === 0) return undefined;
+  if (lease?.content?.addresses?.grpc[0] === undefined || keys.length === 0) return undefined;
+  // A tenant chooses the host in the Lease. Names with slow answers would delay the lookups for all clusters.
+  const host = `${name}.${objectNames(metadata.name).nodeService}.${metadata.namespace}.svc`;
   return {
     ...{ address: { host, port: ports.metrics }, clusterId: metadata.uid, node: name, keys },
     usesTls: mountedCertificateSecret(pod?.spec) !== undefined,
