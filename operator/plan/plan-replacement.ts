@@ -26,7 +26,7 @@ export type Replacement =
       readonly underReplicated: readonly number[];
       /** Only leaving pods are outdated, and they will probably go soon. */
       readonly mayLeave?: true;
-      /** A new pod is ready, but has failed before. `text` says how. */
+      /** A new pod is ready, but has failed before. `text` describes how. */
       readonly failure?: { readonly node: string; readonly text: string };
     }
   /** The next pod has the only copies of its shards, so they must move to other nodes first. */
