@@ -8,6 +8,7 @@ import {
   type ShardLeaseContent,
   shardOfLeaseName,
 } from '@r-db/proto/leases.ts';
+import { shardsMax } from '@r-db/proto/limits.ts';
 import {
   annotationOf,
   controllerOf,
@@ -126,18 +127,22 @@ export async function observeCluster(view: View, cluster: RDbCluster): Promise<O
   };
 }
 
-/** Completes the stored splits with those that only Leases contain yet. */
+/**
+ * Completes the stored splits with those that only Leases contain yet. A tenant can write any number of both,
+ * and each shard costs memory. So this drops those beyond the limit.
+ */
 function withLeases(
   { spec }: RDbCluster,
   stored: readonly ShardSplit[],
   shards: Observed['shards'],
 ): ShardSplit[] {
-  const splits = [...stored];
-  for (let shard = spec.shards + splits.length; ; shard++) {
+  const splits = stored.slice(0, shardsMax - spec.shards);
+  for (let shard = spec.shards + splits.length; shard < shardsMax; shard++) {
     const { firstSlot, parent } = shards.get(shard)?.content ?? {};
-    if (firstSlot === undefined) return splits;
+    if (firstSlot === undefined) break;
     splits.push({ firstSlot, parent });
   }
+  return splits;
 }
 
 /** Shards split one at a time. So if the Lease of an earlier shard names a parent, somebody has restored it. */
