@@ -113,6 +113,22 @@ describe('TLS certificates of a cluster', () => {
     expect(problem()).to.match(/^Secret demo-tls has no valid ca.crt: expected certificates/);
   });
 
+  it('must have no authority that crashes the Jobs, even if clients have no certificates', async () => {
+    putSecret(authority.issue('demo'));
+    world.create({ tls });
+    const putAuthority = async (text: string) => {
+      world.edit(resourceTypes.Secret, 'demo-tls', (one) => ({
+        ...one,
+        data: { ...one.data, 'ca.crt': btoa(text) },
+      }));
+      await world.settle();
+    };
+    await putAuthority(toPem(buildCertificate({ key: curveKey('brainpoolP256r1') })));
+    expect(problem()).to.match(/^Secret demo-tls has no valid ca.crt: .* such as RSA or P-256/);
+    await putAuthority(authority.certificate);
+    expect(world.reasonOf('ConfigurationValid')).to.equal('Valid');
+  });
+
   it('stay as they are if the spec names another Secret that does not exist', async () => {
     putSecret(authority.issue('demo'));
     world.create({ tls });

@@ -50,10 +50,13 @@ function checkSecret(
       .toString()
       .trim();
   const pair = { certificate: read('tls.crt'), key: read('tls.key') };
+  const authorities = read('ca.crt');
+  // Jobs trust the certificates in ca.crt, even if the nodes don't need it.
+  const isUsed = needed.includes('ca.crt') || authorities.includes('CERTIFICATE-----');
   const problem =
     findKeyPairProblem(pair) ??
     findValidityProblem(pair, nowMs) ??
-    (needed.includes('ca.crt') ? findAuthoritiesProblem(read('ca.crt')) : undefined);
+    (isUsed ? findAuthoritiesProblem(authorities) : undefined);
   if (problem !== undefined) return problem;
   const { validFromDate, validToDate } = new X509Certificate(pair.certificate);
   return { beganMs: validFromDate.getTime(), expiresMs: validToDate.getTime() };
