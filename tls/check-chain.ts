@@ -5,6 +5,7 @@
 import { checkCertificate, type Extension } from './certificate-cost.ts';
 import { ensure } from './ensure.ts';
 import {
+  chainBytesMax,
   chainCertificatesMax,
   constrainedBytePairsMax,
   rsaExponentBytesMax,
@@ -17,6 +18,7 @@ const nameConstraints = '551d1e';
 /** Throws RangeError unless the chain has only a few ordinary certificates in the format DER. */
 export function checkChain(chain: readonly Buffer[]): void {
   ensure(chain.length <= chainCertificatesMax);
+  ensure(chain.reduce((bytes, { length }) => bytes + length, 0) <= chainBytesMax);
   const certificates = chain.map(checkCertificate);
   for (const { rsa } of certificates) {
     ensure((rsa?.modulus.length ?? 0) <= rsaModulusBytesMax);

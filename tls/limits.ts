@@ -27,6 +27,9 @@ export const keyBlocksMax = 4;
 /** Certificates of one chain. Ordinary ones have up to four. Each signature can take 5 ms. */
 export const chainCertificatesMax = 10;
 
+/** Bytes of all certificates of one chain. OpenSSL refuses a message of more than 100 KiB, which also contains their lengths. */
+export const chainBytesMax = 99 * 1024;
+
 /** Records until the end of a chain. Enough for 16 KiB in records of 256 bytes. More: decryption takes longer. */
 export const chainRecordsMax = 80;
 

@@ -11,6 +11,7 @@ import { checkChain } from './check-chain.ts';
 import {
   certificateEarlyMsMax,
   certificateFileBytesMax,
+  chainBytesMax,
   chainCertificatesMax,
   commentedBeginBytesMax,
   keyBlocksMax,
@@ -51,7 +52,7 @@ function findChainProblem(chain: readonly X509Certificate[]): string | undefined
     checkChain(chain.map(({ raw }) => raw));
     return undefined;
   } catch {
-    return `has an unusual chain in tls.crt: expected at most ${chainCertificatesMax} certificates, RSA keys of at most 8,192 bits, and few name constraints (docs/security.md#tls)`;
+    return `has an unusual chain in tls.crt: expected at most ${chainCertificatesMax} certificates with ${chainBytesMax / 1024} KiB in total, RSA keys of at most 8,192 bits, and few name constraints (docs/security.md#tls)`;
   }
 }
 

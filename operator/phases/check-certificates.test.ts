@@ -99,6 +99,17 @@ describe('TLS certificates of a cluster', () => {
     }
   });
 
+  it('must have a chain that is short enough for OpenSSL', async () => {
+    const hosts = Array.from({ length: 4000 }, (_, at) => `demo-${at}.demo-nodes.default.svc`);
+    putSecret(authority.issue('demo', { hosts }));
+    world.create({ tls });
+    await world.settle();
+    expect(problem()).to.match(/^Secret demo-tls has an unusual chain in tls.crt: .* 99 KiB/);
+    putSecret(authority.issue('demo', { hosts: hosts.slice(0, 2900) }));
+    await world.settle();
+    expect(world.reasonOf('ConfigurationValid')).to.equal('Valid');
+  });
+
   it('need a valid ca.crt if clients have certificates', async () => {
     putSecret(authority.issue('demo'));
     world.edit(resourceTypes.Secret, 'demo-tls', (one) => ({
