@@ -67,8 +67,8 @@ export class ObservationHistory {
   recordPod(pod: Pod): void {
     const { uid } = pod.metadata;
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
-    const { reason, message = '' } = pod.status ?? {};
-    if (reason !== 'Evicted') return;
+    if (!wasEvicted(pod)) return;
+    const message = pod.status?.message ?? 'the Events of its pod have the reason';
     // A slice alone would keep the whole message in memory.
     const start = structuredClone(message.slice(0, limits.evictionMessageCharactersMax).trim());
     setBounded(this.#evictions, evictionKeyOf(pod), start);
@@ -242,6 +242,12 @@ export class ObservationHistory {
   forgetFact(fact: string): void {
     this.#firstNoticedMs.delete(fact);
   }
+}
+
+/** If the node obeys the kubelet's signal in time, its pod has the phase Succeeded, and no reason. */
+function wasEvicted({ metadata, status }: Pod): boolean {
+  const isFinal = status?.phase === 'Failed' || status?.phase === 'Succeeded';
+  return status?.reason === 'Evicted' || (isFinal && metadata.deletionTimestamp === undefined);
 }
 
 /** The annotation can have any length. */

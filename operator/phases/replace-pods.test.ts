@@ -195,8 +195,9 @@ describe('replacing nodes with several copies', () => {
       world.kubernetes.stuck.clear();
     });
 
-    function evictNewPod(): void {
-      const status = { phase: 'Failed', reason: 'Evicted', message: 'Too much storage. ' };
+    const killed = { phase: 'Failed', reason: 'Evicted', message: 'Too much storage. ' };
+
+    function evictNewPod(status: NonNullable<Pod['status']> = killed): void {
       world.tools.history.recordPod({ ...world.get(resourceTypes.Pod, 'demo-2'), status });
       world.kubernetes.removePod('demo-2');
     }
@@ -221,6 +222,21 @@ describe('replacing nodes with several copies', () => {
       );
       await world.passMinutes(1);
       expect(deleted.slice(-2)).to.have.members(['demo-1', 'demo-0']);
+    });
+
+    it('notices an eviction at which the node has ended in time', async () => {
+      evictNewPod({ phase: 'Succeeded' });
+      await world.settle();
+      expect(new Set(deleted)).to.deep.equal(new Set(['demo-2']));
+    });
+
+    it('continues after somebody has deleted the pod', async () => {
+      const pod = world.get(resourceTypes.Pod, 'demo-2');
+      const metadata = { ...pod.metadata, deletionTimestamp: 'now' };
+      world.tools.history.recordPod({ ...pod, metadata, status: { phase: 'Succeeded' } });
+      world.kubernetes.removePod('demo-2');
+      await world.settle();
+      expect(deleted).to.include.members(['demo-1', 'demo-0']);
     });
 
     it('waits for a minute after repeated crashes', async () => {
