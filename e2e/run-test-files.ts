@@ -30,6 +30,7 @@ const stages: readonly (readonly Sequence[])[] = [
     ['import.own.e2e.ts', 'network-policy.own.e2e.ts'],
     ['hibernation.own.e2e.ts'],
     ['restored-leases.own.e2e.ts'],
+    ['evicted-pod.own.e2e.ts'],
     ['invalid.e2e.ts'],
     ['pictures.own.e2e.ts'],
     ['image.own.e2e.ts'],
