@@ -35,6 +35,8 @@ export async function answerQuestion(
     if (connection.isClosed || !matches(connection.client, filter, nowMs)) {
       continue;
     }
+    // After QUIT, a connection lingers until the client closes it, but it gets no more messages.
+    if (kind === 'invalidate' && connection.client.quits) continue;
     if (kind === 'unblock') {
       const { waiting: who, endReplicaWait } = connection.client;
       if (endReplicaWait !== undefined) endReplicaWait(question.error);

@@ -313,6 +313,20 @@ describe('CLIENT TRACKING', () => {
     expect(info.get('flags')).to.deep.equal(new Set(['on', 'broken_redirect']));
   });
 
+  it('reports a broken redirect while its target lingers after QUIT', async () => {
+    await using served = await serveResp();
+    await using tracker = await RawClient.connect(served.port);
+    await using listener = await RawClient.connect(served.port);
+    const id = String(await runCommand(listener, 'CLIENT', 'ID'));
+    await runCommand(tracker, 'HELLO', '3');
+    await runCommand(tracker, 'CLIENT', 'TRACKING', 'ON', 'REDIRECT', id);
+    await runCommand(tracker, 'GET', 'k');
+    listener.socket.allowHalfOpen = true;
+    await runCommand(listener, 'QUIT');
+    await runCommand(tracker, 'SET', 'k', '1');
+    expect(await readReply(tracker)).to.deep.equal(['tracking-redir-broken', Number(id)]);
+  });
+
   for (const lines of [
     ['MULTI', 'EXEC x'],
     ['MULTI', 'GET a', 'EXEC'],
