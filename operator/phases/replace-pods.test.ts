@@ -141,6 +141,16 @@ describe('replacing nodes with several copies', () => {
     return deleted;
   }
 
+  /** The copies of the first new pod stay out of sync until the test clears `stuck`. */
+  async function stallAfterFirstPod(): Promise<void> {
+    world.editSpec({ image: 'rdb.dev/r-db:next' });
+    await world.reconcile();
+    world.kubernetes.act();
+    await world.reconcile();
+    world.kubernetes.stuck.add('demo-2');
+    await world.settle();
+  }
+
   it('needs no acceptance, and continues only while all copies are in sync', async () => {
     const deleted = deletions();
     let underReplicated = 0;
@@ -166,12 +176,7 @@ describe('replacing nodes with several copies', () => {
 
   it('waits while a copy catches up, and names the shards', async () => {
     const deleted = deletions();
-    world.editSpec({ image: 'rdb.dev/r-db:next' });
-    await world.reconcile();
-    world.kubernetes.act();
-    await world.reconcile();
-    world.kubernetes.stuck.add('demo-2');
-    await world.settle();
+    await stallAfterFirstPod();
     expect(deleted).to.deep.equal(['demo-2']);
     expect(world.condition('Progressing')).to.include({ reason: 'ReplacingNodes' });
     expect(world.condition('Progressing')?.message).to.match(
@@ -186,12 +191,7 @@ describe('replacing nodes with several copies', () => {
     let deleted: string[];
     beforeEach(async () => {
       deleted = deletions();
-      world.editSpec({ image: 'rdb.dev/r-db:next' });
-      await world.reconcile();
-      world.kubernetes.act();
-      await world.reconcile();
-      world.kubernetes.stuck.add('demo-2');
-      await world.settle();
+      await stallAfterFirstPod();
       world.kubernetes.stuck.clear();
     });
 
