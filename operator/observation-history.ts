@@ -69,7 +69,7 @@ export class ObservationHistory {
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
     if (!wasEvicted(pod)) return;
     const message = pod.status?.message ?? 'the Events of its pod have the reason';
-    // A slice alone would keep the whole message in memory.
+    // Copy the slice, because V8 would otherwise keep the whole message in memory.
     const start = structuredClone(message.slice(0, limits.evictionMessageCharactersMax).trim());
     setBounded(this.#evictions, evictionKeyOf(pod), start);
   }
@@ -250,7 +250,7 @@ function wasEvicted({ metadata, status }: Pod): boolean {
   return status?.reason === 'Evicted' || (isFinal && metadata.deletionTimestamp === undefined);
 }
 
-/** The annotation can have any length. */
+/** Returns a hash, because a tenant can write an annotation of any length. */
 function evictionKeyOf(pod: Pod): string {
   const { namespace, name } = pod.metadata;
   return hash('sha256', `${namespace}/${name}/${annotationOf(pod, annotations.templateHash)}`);

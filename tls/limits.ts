@@ -18,7 +18,10 @@ export const commentedBeginBytesMax = 200;
 /** Length of a private key other than RSA, in the format DER. The longest usual one, ECDSA with P-521, has 241 bytes. */
 export const shortKeyBytesMax = 512;
 
-/** Length of an RSA key in the format DER. 16,384 bits need 9.3 kB. Longer: a key with thousands of primes needs much memory. */
+/**
+ * Length of a private RSA key in the format DER. Longer: a key with thousands of primes needs much memory.
+ * Keys of 16,384 bits (9.3 kB) pass, so that the check of the chain can name the limit of 8,192 bits.
+ */
 export const rsaKeyBytesMax = 10 * 1024;
 
 /** Blocks of `tls.key` other than certificates. A usual file has the key, and perhaps its parameters. */
