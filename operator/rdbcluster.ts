@@ -103,6 +103,7 @@ export interface RDbClusterSpec {
   readonly monitoring?: Sources & { readonly perShardMetrics?: boolean };
   readonly scriptLimitFactor?: number;
   readonly logLevel?: 'trace' | 'debug' | 'info' | 'warn' | 'error';
+  readonly minReadySeconds?: number;
   readonly terminationGracePeriodSeconds: number;
   readonly hibernate?: boolean;
   readonly paused: boolean;
@@ -393,6 +394,7 @@ export const specFields = {
   >,
   scriptLimitFactor: true,
   logLevel: true,
+  minReadySeconds: true,
   terminationGracePeriodSeconds: true,
   hibernate: true,
   paused: true,

@@ -169,6 +169,11 @@ export const invalidClusters: readonly Row[] = [
     message: /resources\.requests\.cpu must not be above resources\.limits\.cpu/,
   },
   {
+    why: 'a negative time for new pods',
+    spec: { minReadySeconds: -1 },
+    message: /spec\.minReadySeconds.*greater than or equal to 0/,
+  },
+  {
     why: 'too high limits for scripts',
     spec: { scriptLimitFactor: 9 },
     message: /spec\.scriptLimitFactor.*less than or equal to 8/,

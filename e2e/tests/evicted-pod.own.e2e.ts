@@ -80,7 +80,7 @@ describe('a rollout whose first pod the kubelet evicts', function evictedPod() {
 
     await patchSpec({ paused: false });
     await waitUntil('the rollout waits', deadlineMs, async () =>
-      /has been ready for a minute.*\(evicted: /.test(await readProgress()),
+      /has been ready for 60 s.*\(evicted: /.test(await readProgress()),
     );
     const kept = (await listPods()).filter(({ metadata }) => old.includes(metadata.uid));
     expect(kept.map(({ metadata }) => metadata.deletionTimestamp)).to.deep.equal([

@@ -63,19 +63,23 @@ export async function replaceNextPod(context: Context): Promise<void> {
   });
 }
 
-/** A wrong template can end a pod after it was ready. So a new pod that has failed must stay ready, before a good one goes. */
+/** A wrong template can end a pod after it was ready. So new pods must stay ready before a good one goes, above all after a failure. */
 function awaitStablePods(context: Context, replacement: Replacement): Replacement {
   if (replacement.kind !== 'replace' || !isReady(replacement.node.pod)) return replacement;
-  const { observed, findings, tools, nowMs } = context;
+  const { observed, cluster, findings, tools, nowMs } = context;
   const { outdated } = replacement;
+  const minReadyMs = (cluster.spec.minReadySeconds ?? 0) * 1000;
   for (const { name, pod } of observed.nodes) {
     if (pod === undefined || !isReady(pod) || outdated.includes(name)) continue;
     const eviction = tools.history.findEviction(pod);
-    const text = eviction === undefined ? describeCrashes(pod) : `evicted: ${eviction}`;
-    const leftMs = waitingSinceMs(pod) + limits.unhealthyAfterMs - nowMs;
-    if (text === undefined || !(leftMs > 0)) continue;
-    requestRecheck(findings, leftMs);
-    return { kind: 'wait', outdated, underReplicated: [], failure: { node: name, text } };
+    const failure = eviction === undefined ? describeCrashes(pod) : `evicted: ${eviction}`;
+    const durationMs = Math.max(minReadyMs, failure === undefined ? 0 : limits.unhealthyAfterMs);
+    const leftMs = waitingSinceMs(pod) + durationMs - nowMs;
+    // The clock of the pod's host can be ahead, which must not delay a rollout without a probation.
+    if (durationMs === 0 || !(leftMs > 0)) continue;
+    requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
+    const probation = { node: name, durationMs, failure };
+    return { kind: 'wait', outdated, underReplicated: [], probation };
   }
   return replacement;
 }

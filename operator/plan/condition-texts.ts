@@ -198,9 +198,13 @@ export function replacementText(context: Context): string {
   if (replacement.kind === 'wait' && replacement.mayLeave === true) {
     return `Nodes to replace: ${namesText(outdated)}; waiting a few minutes, because they leave the cluster`;
   }
-  if (replacement.kind === 'wait' && replacement.failure !== undefined) {
-    const { node, text } = replacement.failure;
-    return `Nodes to replace: ${namesText(outdated)}; waiting until ${node} has been ready for a minute, because it has failed with the new template (${text})`;
+  if (replacement.kind === 'wait' && replacement.probation !== undefined) {
+    const { node, durationMs, failure } = replacement.probation;
+    const why =
+      failure === undefined
+        ? 'of minReadySeconds'
+        : `it has failed with the new template (${failure})`;
+    return `Nodes to replace: ${namesText(outdated)}; waiting until ${node} has been ready for ${durationMs / 1000} s, because ${why}`;
   }
   const awaited = awaitedSecretsText(context);
   if (awaited !== undefined) {

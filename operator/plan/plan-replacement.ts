@@ -26,8 +26,7 @@ export type Replacement =
       readonly underReplicated: readonly number[];
       /** Only leaving pods are outdated, and they will probably go soon. */
       readonly mayLeave?: true;
-      /** A new pod is ready, but has failed before. `text` describes how. */
-      readonly failure?: { readonly node: string; readonly text: string };
+      readonly probation?: Probation;
     }
   /** The next pod has the only copies of its shards, so they must move to other nodes first. */
   | {
@@ -50,6 +49,15 @@ export type Replacement =
       /** The pod can't start, so it has no data in memory. */
       readonly hasNoProcess?: true;
     };
+
+/** A new pod is ready, but must stay so before the next pod goes. */
+interface Probation {
+  readonly node: string;
+  /** The whole time for which it must be ready. */
+  readonly durationMs: number;
+  /** How it has failed with the new template. Undefined if only `minReadySeconds` demands the wait. */
+  readonly failure: string | undefined;
+}
 
 interface ReplacementOptions {
   readonly template: PodTemplate;

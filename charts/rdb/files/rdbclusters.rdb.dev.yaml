@@ -2286,6 +2286,14 @@ spec:
                     Lowest level of the log lines that nodes print. They apply a change without a restart. Default: info.
                   type: string
                   enum: [trace, debug, info, warn, error]
+                minReadySeconds:
+                  description: >-
+                    Time for which each new pod of a rollout must stay ready before the operator replaces the next ready one.
+                    Set it if a fault of a new image or setting could appear late. Default: 0.
+                  type: integer
+                  format: int32
+                  minimum: 0
+                  maximum: 86400
                 terminationGracePeriodSeconds:
                   description: Time in which a node must hand over its shards before Kubernetes kills it.
                   type: integer
