@@ -51,6 +51,7 @@ export class ObservationHistory {
   readonly #hibernatedGenerations = new Map<string, number>();
   readonly #lossCounts = new Map<string, number>();
   readonly #loads = new Map<string, LoadHistory>();
+  readonly #problems = new Map<string, string | undefined>();
 
   /** Records that a node Lease named this incarnation and this pod. */
   recordMember(clusterUid: string, member: Member, podUid: string): void {
@@ -211,6 +212,14 @@ export class ObservationHistory {
         : 0;
     setBounded(this.#refusals, clusterUid, { state, lastMs: nowMs, totalMs });
     return totalMs;
+  }
+
+  /** Calls a costly check once for each input, which must be JSON. The check must be a pure function with its own name. */
+  checkOnce<T>(findProblem: (input: T) => string | undefined, input: T): string | undefined {
+    const key = hash('sha256', JSON.stringify([findProblem.name, input]));
+    const problem = this.#problems.has(key) ? this.#problems.get(key) : findProblem(input);
+    setBounded(this.#problems, key, problem);
+    return problem;
   }
 
   /** Returns when a fact was first noticed. Call `forgetFact` when it is no longer true. */

@@ -1,3 +1,5 @@
+import { X509Certificate } from 'node:crypto';
+import { mock } from 'node:test';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { makeAuthority, type TestCertificate } from '@r-db/node/server/testing/make-certificate.ts';
 import { buildCertificate, curveKey, rsaKey, toPem } from '@r-db/tls/testing/build-certificate.ts';
@@ -49,6 +51,23 @@ describe('TLS certificates of a cluster', () => {
     expect(world.reasonOf('ConfigurationValid')).to.equal('Valid');
     const { data } = world.get(resourceTypes.ConfigMap, 'demo-config');
     expect(data).to.include({ RDB_TLS_CLIENT_CERTIFICATES: 'None' });
+  });
+
+  it('are checked once for each content, because a long ca.crt is costly', async () => {
+    putSecret(authority.issue('demo'));
+    world.create({ tls });
+    await world.settle();
+    const check = mock.method(X509Certificate.prototype, 'checkPrivateKey');
+    try {
+      await world.passMinutes(3);
+      expect(check.mock.callCount()).to.equal(0);
+      putSecret({ ...authority.issue('demo'), key: authority.key });
+      await world.passMinutes(3);
+      expect(check.mock.callCount()).to.equal(1);
+      expect(problem()).to.contain('does not belong to tls.crt');
+    } finally {
+      check.mock.restore();
+    }
   });
 
   it('must exist before a running cluster changes to TLS', async () => {

@@ -7,21 +7,16 @@ import {
   findValidityProblem,
 } from '@r-db/tls/tls-secret.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
-import type { RDbClusterSpec } from '../rdbcluster.ts';
 import type { CertificateLifetime, Context } from '../reconcile-context.ts';
 import { certificateSecretOf, mountedCertificateSecret } from '../specs/certificates.ts';
 
-export async function checkCertificates({
-  cluster,
-  findings,
-  nowMs,
-  tools,
-}: Context): Promise<void> {
+export async function checkCertificates(context: Context): Promise<void> {
+  const { cluster, findings, tools } = context;
   const name = certificateSecretOf(cluster);
   if (name === undefined) return;
   const { namespace } = cluster.metadata;
   const secret = await tools.api.get(resourceTypes.Secret, { namespace, name });
-  const result = checkSecret(secret, cluster.spec.tls, nowMs);
+  const result = checkSecret(context, secret);
   if (typeof result === 'string') findings.certificateProblem = `Secret ${name} ${result}`;
   else findings.certificate = result;
 }
@@ -37,10 +32,10 @@ export async function checkKeptCertificates({ cluster, findings, tools }: Contex
 
 /** Returns the problem, or the lifetime of the valid certificate. */
 function checkSecret(
+  { cluster, tools, nowMs }: Context,
   secret: KubernetesObject | undefined,
-  tls: RDbClusterSpec['tls'],
-  nowMs: number,
 ): string | CertificateLifetime {
+  const { tls } = cluster.spec;
   if (secret === undefined) return 'with the TLS certificate is missing: create it';
   const needed = ['tls.crt', 'tls.key', ...(tls?.clientCertificates === 'None' ? [] : ['ca.crt'])];
   const missing = needed.find((key) => (secret.data?.[key] ?? '') === '');
@@ -50,13 +45,13 @@ function checkSecret(
       .toString()
       .trim();
   const pair = { certificate: read('tls.crt'), key: read('tls.key') };
-  const authorities = read('ca.crt');
   // Jobs trust the certificates in ca.crt, even if the nodes don't need it.
-  const isUsed = needed.includes('ca.crt') || authorities.includes('CERTIFICATE-----');
+  const isUsed = needed.includes('ca.crt') || read('ca.crt').includes('CERTIFICATE-----');
+  const { history } = tools;
   const problem =
-    findKeyPairProblem(pair) ??
+    history.checkOnce(findKeyPairProblem, pair) ??
     findValidityProblem(pair, nowMs) ??
-    (isUsed ? findAuthoritiesProblem(authorities) : undefined);
+    (isUsed ? history.checkOnce(findAuthoritiesProblem, read('ca.crt')) : undefined);
   if (problem !== undefined) return problem;
   const { validFromDate, validToDate } = new X509Certificate(pair.certificate);
   return { beganMs: validFromDate.getTime(), expiresMs: validToDate.getTime() };
