@@ -177,11 +177,12 @@ function boardNode(node: PlannerNode, index: number): BoardNode {
  * their sums are exact.
  */
 function paddedAmounts(amounts: readonly number[], idleSum: number): number[] {
-  const sum = sumOf(amounts);
+  const whole = amounts.map(Math.round);
+  const sum = sumOf(whole);
   // Without any amount, the mean of all nodes would be 0.
   const paddingMin = sum > 0 ? 0 : 1;
   const padding = Math.max(paddingMin, Math.round((idleSum - sum) / Math.max(1, amounts.length)));
-  return amounts.map((amount) => Math.round(amount) + padding);
+  return whole.map((amount) => amount + padding);
 }
 
 function sumOf(amounts: readonly number[]): number {

@@ -221,6 +221,21 @@ describe('a move that has begun', () => {
   });
 });
 
+describe('the balance of sizes that a tenant has invented', () => {
+  for (const bytes of [0.1, Number.MAX_VALUE, Infinity]) {
+    it(`leaves a single busy shard at its leader, with ${bytes} bytes in each shard`, () => {
+      const shards = [
+        shardOf([a, b, c], { bytes, operationsPerSecond: 1e5 }),
+        shardOf([b, c, a], { bytes, operationsPerSecond: 0 }),
+        shardOf([c, a, b], { bytes, operationsPerSecond: 0 }),
+      ];
+      const nodes = nodesOf(3, () => ({ capacityBytes: 0 }));
+      const { assignments } = planPlacement({ nodes, shards, replicationFactor: 3, balance: true });
+      expect(assignments).to.deep.equal(shards.map(({ assignment }) => assignment));
+    });
+  }
+});
+
 describe('the shards of a drained leader', () => {
   it('go to a copy in sync, although the balance prefers another node', () => {
     const nodes = nodesOf(3, (ordinal) => (ordinal === 2 ? { state: 'Draining' } : {}));

@@ -43,7 +43,8 @@ export function transferValue(
     (wanted.size ? sizeGain : Math.min(0, sizeGain)) +
     (wanted.load ? loadGain : Math.min(0, loadGain));
   const cost = copied / mean.size;
-  if (gain < limits.gainMin + cost * limits.gainPerCopyMin) return -Infinity;
+  // NaN must not count as a gain, or the search would never end.
+  if (!(gain >= limits.gainMin + cost * limits.gainPerCopyMin)) return -Infinity;
   const overshoot =
     (wanted.size ? overshootOf(sizeFrom, sizeTo, sizeMoved) : 0) +
     (wanted.load ? overshootOf(loadFrom, loadTo, loadMoved) : 0);
