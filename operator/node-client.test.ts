@@ -100,6 +100,8 @@ describe('the answer of a node to the operator', () => {
       '{"memoryUsed":-1,"led":[]}',
       '{"memoryUsed":1,"led":[3]}',
       '{"memoryUsed":1,"led":[],"cpuCores":"1"}',
+      '{"memoryUsed":1e999,"led":[]}',
+      '{"memoryUsed":1,"led":[{"shard":0,"keys":1,"bytes":1e308}]}',
     ]) {
       expect(parseFigures(text)).to.equal(undefined);
     }

@@ -58,6 +58,9 @@ export const addressesOfAPortMax = 6;
  */
 export const annotationCharactersMax = 16_384;
 
+/** An amount in the figures of a node. Larger ones could add up to Infinity, which a counter of metrics refuses. */
+export const figureMax = 2 ** 53;
+
 /** leaseTransitions is an int32 in Kubernetes. At one change a second this lasts 68 years. */
 export const epochMax = 2_147_483_647;
 

@@ -3,7 +3,7 @@
  * the cluster's status, and plans moves and the number of nodes with them.
  */
 import { isRecord } from './lease-fields.ts';
-import { shardsMax } from './limits.ts';
+import { figureMax, shardsMax } from './limits.ts';
 
 export interface NodeFigures {
   /**
@@ -75,7 +75,8 @@ function parseShard(one: unknown): ShardFigures | undefined {
   return { shard, keys, bytes, operationsPerSecond } as ShardFigures;
 }
 
-const isAmount = (value: unknown): value is number => typeof value === 'number' && value >= 0;
+const isAmount = (value: unknown): value is number =>
+  typeof value === 'number' && value >= 0 && value <= figureMax;
 
 const isAmountOrMissing = (value: unknown): value is number | undefined =>
   value === undefined || isAmount(value);
