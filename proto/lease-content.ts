@@ -1,6 +1,7 @@
 /** Code that the contents of node Leases and shard Leases share. */
 import {
   type Fields,
+  fail,
   formatMember,
   type Member,
   type Result,
@@ -44,6 +45,18 @@ export function microTime(timeMs: number): string {
 export function leaseRevision(lease: LeaseFields): Result<number> {
   if (lease.annotations[annotationNames.revision] === undefined) return { ok: true, content: 0 };
   return readInteger(lease, annotationNames.revision, { min: 0, max: Number.MAX_SAFE_INTEGER });
+}
+
+/**
+ * Rejects a counter at its maximum. An update can still write that value, so each reader of a Lease can always
+ * format the next one.
+ */
+export function checkRaisable(
+  field: string,
+  value: number,
+  max = Number.MAX_SAFE_INTEGER,
+): Result<never> | undefined {
+  return value < max ? undefined : fail(field, value, 'lower, so that an update can raise it');
 }
 
 export function readHolder(lease: LeaseFields): Result<Member | undefined> {

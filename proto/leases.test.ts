@@ -32,7 +32,7 @@ const addresses = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 const texts = fc.option(fc.string({ minLength: 1 }), { nil: undefined });
-const revisions = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
+const revisions = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 1 });
 const nonsense = fc.oneof(
   fc.string(),
   fc.constantFrom('', '{', '[]', 'null', '-1', '1e3', 'demo-0', 'demo-0/', ',', '__proto__', '01'),
@@ -49,8 +49,8 @@ const shardContents: fc.Arbitrary<ShardLeaseContent> = fc
       selector: (member) => `${member.node}/${member.incarnation}`,
     }),
     led: fc.boolean(),
-    epoch: fc.integer({ min: 1, max: 2 ** 31 - 1 }),
-    generation: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+    epoch: fc.integer({ min: 1, max: 2 ** 31 - 2 }),
+    generation: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER - 1 }),
     revision: revisions,
     lastFailover: fc.option(
       fc.record({
@@ -149,6 +149,7 @@ describe('contents of Leases', () => {
       0,
     ),
   );
+  const last = String(Number.MAX_SAFE_INTEGER);
   const wrong: readonly (readonly [string, LeaseFields, string])[] = [
     [
       'no in-sync set',
@@ -166,6 +167,9 @@ describe('contents of Leases', () => {
     ],
     ['a leader at epoch 0', spec(good, { leaseTransitions: 0 }), 'at least 1'],
     ['a negative epoch', spec(good, { leaseTransitions: -1 }), 'spec.leaseTransitions is -1'],
+    ['the last epoch', spec(good, { leaseTransitions: 2 ** 31 - 1 }), 'must be lower'],
+    ['the last generation', change(good, annotationNames.generation, last), 'must be lower'],
+    ['the last revision', change(good, annotationNames.revision, last), 'must be lower'],
     ['a holder of others', spec(good, { holderIdentity: 'me' }), 'demo-0/0123456789abcdef'],
     ['a stored copy of nobody', change(good, annotationNames.recoverFrom, ''), 'demo-0/0123456789'],
     ['a broken record', change(good, annotationNames.lastFailover, '{}'), 'JSON {node, cause'],
@@ -183,6 +187,12 @@ describe('contents of Leases', () => {
       spec: { holderIdentity: 'demo-0/0123456789abcdef' },
     });
     expect(read.ok ? 'read' : read.error.message).to.contain('rdb.dev/addresses is missing');
+  });
+
+  it('of a node can be written with the last revision, and are rejected then', () => {
+    const read = parseNodeLease({ annotations: {}, spec: {} });
+    const write = read.ok && formatNodeLease({ ...read.content, revision: Number(last) });
+    expect(write && parseNodeLease(fields(write))).to.include({ ok: false });
   });
 
   it('are not formatted if they are invalid', () => {

@@ -2,6 +2,7 @@
 import {
   asFields,
   assertReadable,
+  checkRaisable,
   type LeaseFields,
   type LeaseWrite,
   leaseRevision,
@@ -47,6 +48,12 @@ export interface NodeLeaseContent {
 }
 
 export function parseNodeLease(lease: LeaseFields): Result<NodeLeaseContent> {
+  const read = readContent(lease);
+  if (!read.ok) return read;
+  return checkRaisable(label(annotationNames.revision), read.content.revision) ?? read;
+}
+
+function readContent(lease: LeaseFields): Result<NodeLeaseContent> {
   const member = readHolder(lease);
   if (!member.ok) return member;
   const addresses = readAddresses(lease, annotationNames.addresses);
@@ -85,7 +92,7 @@ export function parseNodeLease(lease: LeaseFields): Result<NodeLeaseContent> {
   };
 }
 
-/** Formats the content. Throws if it can't be parsed again, which is a bug in the caller. */
+/** Formats the content. Throws if it is invalid, which is a bug in the caller. */
 export function formatNodeLease(content: NodeLeaseContent): LeaseWrite {
   const { member, addresses, renewTimeMs } = content;
   const write: LeaseWrite = {
@@ -103,6 +110,6 @@ export function formatNodeLease(content: NodeLeaseContent): LeaseWrite {
       ...(renewTimeMs === undefined ? {} : { renewTime: microTime(renewTimeMs) }),
     },
   };
-  assertReadable(parseNodeLease(asFields(write)));
+  assertReadable(readContent(asFields(write)));
   return write;
 }

@@ -7,6 +7,7 @@
 import {
   asFields,
   assertReadable,
+  checkRaisable,
   type LeaseFields,
   type LeaseWrite,
   leaseRevision,
@@ -87,6 +88,18 @@ export interface ShardLeaseContent {
 }
 
 export function parseShardLease(lease: LeaseFields): Result<ShardLeaseContent> {
+  const read = readContent(lease);
+  if (!read.ok) return read;
+  const { epoch, generation, revision } = read.content;
+  return (
+    checkRaisable('spec.leaseTransitions', epoch, epochMax) ??
+    checkRaisable(label(annotationNames.generation), generation) ??
+    checkRaisable(label(annotationNames.revision), revision) ??
+    read
+  );
+}
+
+function readContent(lease: LeaseFields): Result<ShardLeaseContent> {
   const assignment = readNodeNames(lease, annotationNames.assignment);
   if (!assignment.ok) return assignment;
   const inSync = readMembers(lease, annotationNames.inSync);
@@ -137,9 +150,7 @@ export function parseShardLease(lease: LeaseFields): Result<ShardLeaseContent> {
   return checkShard(content);
 }
 
-/**
- * Formats the content. Throws if `parseShardLease` would reject it, which is a bug in the caller.
- */
+/** Formats the content. Throws if it is invalid, which is a bug in the caller. */
 export function formatShardLease(content: ShardLeaseContent, nowMs: number): LeaseWrite {
   const { leader, lastFailover } = content;
   const write: LeaseWrite = {
@@ -165,7 +176,7 @@ export function formatShardLease(content: ShardLeaseContent, nowMs: number): Lea
       renewTime: microTime(nowMs),
     },
   };
-  assertReadable(parseShardLease(asFields(write)));
+  assertReadable(readContent(asFields(write)));
   return write;
 }
 

@@ -51,6 +51,19 @@ describe('the assignment of a running cluster', () => {
     expect(world.cluster.status?.shards).to.include({ inSync: 6, underReplicated: 0 });
   });
 
+  for (const revision of [Number.MAX_SAFE_INTEGER - 1, Number.MAX_SAFE_INTEGER]) {
+    it(`reports a Lease that has or reaches the last revision, from ${revision}`, async () => {
+      world.create();
+      await world.settle();
+      editAnnotation('demo-shard-0', 'revision', String(revision));
+      editAnnotation('demo-shard-0', 'assignment', 'demo-0,demo-9');
+      await world.reconcile();
+      await world.reconcile();
+      expect(world.reasonOf('Degraded')).to.equal('LeasesUnreadable');
+      expect(world.condition('Degraded')?.message).to.match(/demo-shard-0.*rdb.dev\/revision/);
+    });
+  }
+
   it('gets more copies while it serves, and raises minInSyncReplicas when they are in sync', async () => {
     world.create({ rebalance: { mode: 'Automatic', maxConcurrentMoves: 6 } });
     await world.settle();
