@@ -33,6 +33,20 @@ const fixedAlgorithms: ReadonlySet<string> = new Set([
   '0609608648016503040313', // ML-DSA-87
 ]);
 
+/** Only for the text of a refusal. */
+const refusedCurves: ReadonlyMap<string, string> = new Map([
+  ['06052b8104000a', 'secp256k1'],
+  ['06092b2403030208010107', 'brainpoolP256r1'],
+  ['06092b240303020801010b', 'brainpoolP384r1'],
+  ['06092b240303020801010d', 'brainpoolP512r1'],
+  ['06082a8648ce3d030101', 'P-192'],
+  ['06052b81040021', 'P-224'],
+  ['06082a811ccf5501822d', 'SM2'],
+]);
+
+/** Its message is the end of a sentence about the certificate. */
+export class RefusedKeyError extends RangeError {}
+
 export interface CertificateFields {
   /** Only for RSA. Its length doesn't matter until OpenSSL checks a signature. */
   readonly rsa?: { readonly modulus: Buffer; readonly exponent: Buffer };
@@ -69,12 +83,23 @@ function checkFields([signed]: Element[]): CertificateFields {
 }
 
 function checkKey([algorithm, key]: Element[]): Pick<CertificateFields, 'rsa'> {
-  if (fixedAlgorithms.has(contentOf(algorithm, tags.list).toString('hex'))) return {};
-  ensure(rsaAlgorithms.has(contentOf(membersOf(algorithm)[0], tags.object).toString('hex')));
+  const whole = contentOf(algorithm, tags.list).toString('hex');
+  if (fixedAlgorithms.has(whole)) return {};
+  if (!rsaAlgorithms.has(contentOf(membersOf(algorithm)[0], tags.object).toString('hex'))) {
+    throw new RefusedKeyError(`has ${describeAlgorithm(whole)}`);
+  }
   const [modulus, exponent] = readList(contentOf(key, tags.bits).subarray(1));
   return {
     rsa: { modulus: contentOf(modulus, tags.integer), exponent: contentOf(exponent, tags.integer) },
   };
+}
+
+function describeAlgorithm(hex: string): string {
+  if (!hex.startsWith(ellipticCurve)) return 'another kind of key';
+  const curve = refusedCurves.get(hex.slice(ellipticCurve.length));
+  return curve === undefined
+    ? 'another curve, or one with explicit parameters'
+    : `the curve ${curve}`;
 }
 
 function checkExtension(extension: Element): Extension {

@@ -3,6 +3,12 @@ import { rootCertificates } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { certificateFileBytesMax } from './limits.ts';
+import {
+  buildCertificate,
+  toPem as certificateToPem,
+  curveKey,
+  keyOf,
+} from './testing/build-certificate.ts';
 import { findAuthoritiesProblem, findKeyKindProblem } from './tls-secret.ts';
 
 const toPem = (label: string, der: Buffer): string =>
@@ -58,6 +64,26 @@ describe('the authorities of a Secret', () => {
   it("can't be in a file that nodes ignore because of its length", () => {
     const text = `# ${'ä'.repeat(certificateFileBytesMax / 2)}\n${rootCertificates[0]}`;
     expect(findAuthoritiesProblem(text)).to.match(/ca.crt: expected at most 524288 bytes/);
+  });
+
+  it('are refused with the place of the wrong one, and the kind of its key', () => {
+    const keys = {
+      'the curve secp256k1': curveKey('secp256k1'),
+      'the curve brainpoolP256r1': curveKey('brainpoolP256r1'),
+      'the curve brainpoolP384r1': curveKey('brainpoolP384r1'),
+      'the curve brainpoolP512r1': curveKey('brainpoolP512r1'),
+      'the curve P-192': curveKey('P-192'),
+      'the curve P-224': curveKey('P-224'),
+      'the curve SM2': curveKey('SM2'),
+      'another curve, or one with explicit parameters': curveKey('P-256', 'explicit'),
+      'another kind of key': keyOf(generateKeyPairSync('x25519')),
+    };
+    const findProblem = (certificate: Buffer) =>
+      findAuthoritiesProblem(`${rootCertificates[0]}\n${certificateToPem(certificate)}`);
+    for (const [kind, key] of Object.entries(keys)) {
+      expect(findProblem(buildCertificate({ key }))).to.contain(`certificate 2 has ${kind}`);
+    }
+    expect(findProblem(buildCertificate({ points: 9 }))).to.contain('certificate 2 is damaged');
   });
 
   it('can be all public ones', () => {

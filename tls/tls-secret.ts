@@ -6,7 +6,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { checkCertificateBlock } from './certificate-cost.ts';
+import { checkCertificateBlock, RefusedKeyError } from './certificate-cost.ts';
 import { checkChain } from './check-chain.ts';
 import {
   certificateEarlyMsMax,
@@ -128,13 +128,13 @@ export function parseCertificates(text: string): [X509Certificate, ...X509Certif
 }
 
 /** Returns no certificate if the part has only comments or other blocks. */
-function parsePart(part: string): X509Certificate[] {
+function parsePart(part: string, index: number): X509Certificate[] {
   const [begin, second] = part.split('\n').filter(beginsCertificate);
   if (begin === undefined && !/^-----END (?:\w+ )?CERTIFICATE-/m.test(part)) return [];
   if (second !== undefined || !begin?.startsWith('-----BEGIN')) {
     throw new Error('expected the BEGIN and the END of each certificate at the start of a line');
   }
-  checkBlock(part.slice(`\n${part}`.indexOf(`\n${begin}`)));
+  checkBlock(part.slice(`\n${part}`.indexOf(`\n${begin}`)), index + 1);
   return [new X509Certificate(part)];
 }
 
@@ -146,13 +146,13 @@ function beginsCertificate(line: string): boolean {
 }
 
 /** A crafted certificate can take the time or the memory with which the operator serves all tenants. */
-function checkBlock(block: string): void {
+function checkBlock(block: string, place: number): void {
   const content = pemContent.exec(block.slice('-----BEGIN '.length))?.[1] ?? '';
   try {
     checkCertificateBlock(Buffer.from(content, 'base64'));
   } catch (error) {
-    const text =
-      'expected undamaged certificates with usual names, and keys such as RSA or P-256 (docs/security.md#tls)';
+    const fault = error instanceof RefusedKeyError ? error.message : 'is damaged or unusual';
+    const text = `expected undamaged certificates with usual names, and keys such as RSA or P-256, but certificate ${place} ${fault} (docs/security.md#tls)`;
     throw new Error(text, { cause: error });
   }
 }
