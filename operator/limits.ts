@@ -1,4 +1,5 @@
 import { failoverGapMs, failoversShownMax } from '@r-db/proto/limits.ts';
+import { chainBytesMax } from '@r-db/tls/limits.ts';
 
 const dayMs = 86_400_000;
 
@@ -97,6 +98,8 @@ export const limits = {
   authorityRenewBeforeMs: 1_095 * dayMs,
   /** Lifetime of the certificates of nodes and clients. Longer: a stolen key is useful for longer. */
   certificateMs: 90 * dayMs,
+  /** Names and addresses in the certificate of the nodes. Nodes refuse a longer chain, and its other fields need less than 1 KiB. */
+  certificateHostsBytesMax: chainBytesMax - 1024,
   /** Remaining time at which they are renewed. Later: a fault of the operator can become an outage. */
   certificateRenewBeforeMs: 30 * dayMs,
   /**

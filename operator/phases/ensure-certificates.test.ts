@@ -4,9 +4,11 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { ApiError } from '../object-api.ts';
 import type { Tls } from '../rdbcluster.ts';
+import { type Context, newFindings } from '../reconcile-context.ts';
 import { mountedCertificateSecret } from '../specs/certificates.ts';
 import { templateSpecIn } from '../specs/settings-mounts.ts';
 import { defaultSpec, World } from '../testing/world.ts';
+import { ensureCertificates } from './ensure-certificates.ts';
 
 const tls: Tls = { mode: 'Managed', clientCertificates: 'None' };
 const dayMs = 86_400_000;
@@ -119,6 +121,40 @@ describe('the managed certificates of a cluster', () => {
     await world.settle();
     expect(certificate().checkIP('192.0.2.7')).to.equal('192.0.2.7');
     expect(certificate().checkHost('redis.example.com')).to.equal('redis.example.com');
+  });
+
+  it('stay valid and unchanged if the addresses of the nodes do not fit, and report that', async () => {
+    const nodes = new Map(
+      Array.from({ length: 500 }, (_, ordinal) => {
+        const host = `n${ordinal}${`.${'x'.repeat(60)}`.repeat(4)}`;
+        return [`demo-${ordinal}`, { host, port: 6379 }];
+      }),
+    );
+    const externalAddresses = { cluster: { host: 'redis.example.com', port: 6379 }, nodes };
+    const cluster = {
+      ...world.cluster,
+      spec: { ...world.cluster.spec, tls: { ...tls, hosts: ['own.example.com'] } },
+    };
+    const ensure = async () => {
+      const findings = newFindings();
+      const context = {
+        cluster,
+        findings,
+        tools: world.tools,
+        nowMs: world.nowMs(),
+        resolved: { externalAddresses },
+      };
+      await ensureCertificates(context as unknown as Context, world.view);
+      return findings.certificateProblem;
+    };
+    await ensure();
+    const before = certificate();
+    const problem = await ensure();
+    expect(certificate().fingerprint256).to.equal(before.fingerprint256);
+    expect(problem).to.match(/lacks the addresses of \d+ nodes.*service.perNode/);
+    for (const host of ['demo', 'redis.example.com', 'own.example.com']) {
+      expect(before.checkHost(host)).to.equal(host);
+    }
   });
 
   it('exist for clients that need one', async () => {

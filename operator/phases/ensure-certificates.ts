@@ -11,6 +11,7 @@ import {
   renewCertificates,
 } from '../certificates/renew-certificates.ts';
 import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
+import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -24,7 +25,7 @@ import {
 type Secrets = Readonly<Record<'authority' | 'server' | 'client', KubernetesObject | undefined>>;
 
 export async function ensureCertificates(context: Context, view: View): Promise<void> {
-  const { cluster, nowMs, resolved } = context;
+  const { cluster, nowMs } = context;
   const { tls } = cluster.spec;
   if (tls?.mode !== 'Managed') return;
   const { name, namespace } = cluster.metadata;
@@ -37,7 +38,7 @@ export async function ensureCertificates(context: Context, view: View): Promise<
     trusted: readCertificateSecret(secrets.server)?.trusted ?? '',
   };
   const wanted = {
-    ...{ cluster: name, namespace, hosts: certificateHosts(cluster, resolved.externalAddresses) },
+    ...{ cluster: name, namespace, hosts: chooseHosts(context) },
     needsClient: tls.clientCertificates !== 'None',
   };
   const certificates = await renewCertificates(known, wanted, nowMs);
@@ -47,6 +48,23 @@ export async function ensureCertificates(context: Context, view: View): Promise<
   await applyObject(context, resourceTypes.ConfigMap, published, configMap);
   const isFirstIssue = known.server === undefined && configMap === undefined;
   if (!isFirstIssue) await reportChanges(context, known, certificates);
+}
+
+/** Omits the hosts that don't fit. Nodes would refuse a longer certificate, and each reconcile would replace it. */
+function chooseHosts({ cluster, resolved, findings }: Context): string[] {
+  const hosts = certificateHosts(cluster, resolved.externalAddresses);
+  let bytes = 0;
+  const fitting = hosts.filter((host) => {
+    // The tag and the length of a name take up to three bytes.
+    bytes += host.length + 3;
+    return bytes <= limits.certificateHostsBytesMax;
+  });
+  if (fitting.length < hosts.length) {
+    findings.certificateProblem =
+      `Secret ${objectNames(cluster.metadata.name).serverSecret} lacks the addresses of ${hosts.length - fitting.length} nodes, ` +
+      'because its certificate would be too long: use fewer nodes, or turn off service.perNode';
+  }
+  return fitting;
 }
 
 /** Returns undefined if one of them is unreadable or foreign. The operator may not watch Secrets. */

@@ -49,7 +49,7 @@ export function buildAuthorityConfigMap(cluster: RDbCluster, trusted: string): K
 
 /**
  * Returns all names and addresses with which clients connect. The operator doesn't know the domain
- * of the Kubernetes cluster, and assumes the usual one.
+ * of the Kubernetes cluster, and assumes the usual one. The external addresses of single nodes come last.
  */
 export function certificateHosts(
   { metadata: { name, namespace }, spec }: RDbCluster,
@@ -64,9 +64,9 @@ export function certificateHosts(
     ]),
     ...domains.map((domain) => `*.${nodeService}.${domain}`),
     ...['localhost', '127.0.0.1', '::1'],
+    ...(spec.tls?.hosts ?? []),
     ...new Set(
       [external?.cluster, ...(external?.nodes.values() ?? [])].flatMap((one) => one?.host ?? []),
     ),
-    ...(spec.tls?.hosts ?? []),
   ];
 }
