@@ -71,6 +71,25 @@ describe('a cluster that changes its number of nodes', () => {
     expect(world.reasonOf('Ready')).to.equal('Ready');
   });
 
+  it('gets no more pods if a Lease names an unknown node during a scale-in', async () => {
+    world.create({ nodes: 4, replicationFactor: 2 });
+    await world.settle();
+    world.editSpec({ nodes: 3 });
+    while ([...annotation('assignment'), ...annotation('in-sync')].join().includes('demo-3')) {
+      await world.reconcile();
+      world.kubernetes.act();
+    }
+    world.edit(resourceTypes.Lease, 'demo-shard-0', (lease) => {
+      const annotations = { ...lease.metadata.annotations };
+      annotations['rdb.dev/assignment'] += ',demo-99999';
+      return { ...lease, metadata: { ...lease.metadata, annotations } };
+    });
+    await world.reconcile();
+    expect(world.get(resourceTypes.StatefulSet, 'demo').spec?.['replicas']).to.equal(4);
+    await world.settle();
+    expect(names(resourceTypes.Pod)).to.have.length(3);
+  });
+
   it('reverses when the number changes half-way', async () => {
     world.create({ nodes: 4, replicationFactor: 2 });
     await world.settle();

@@ -31,7 +31,9 @@ export async function countPods(context: Context): Promise<number> {
   const replicas = context.observed.statefulSet?.spec?.['replicas'];
   if (typeof replicas === 'number' && replicas <= count) return count;
   if (typeof replicas === 'number' && wantedPlacement(context).needsAllPods) return replicas;
-  return Math.max(count, await countNamedPods(context));
+  const named = await countNamedPods(context);
+  // A node can write any name into a Lease. That may keep pods, but must not add any.
+  return Math.max(count, typeof replicas === 'number' ? Math.min(named, replicas) : named);
 }
 
 /** Asks the API server, because old caches can lack whole nodes. */
