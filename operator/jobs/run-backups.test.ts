@@ -253,6 +253,15 @@ describe('backups', () => {
     expect(reasonOf('BackedUp', 'second')).to.equal('BackupComplete');
   });
 
+  it('have one store if their endpoints differ only in a slash at the end', async () => {
+    world.create();
+    world.createBackup({ schedule: '@daily', to: { s3 } }, 'first');
+    const to = { s3: { ...s3, endpoint: `${s3.endpoint}/` } };
+    world.createBackup({ schedule: '@hourly', to }, 'second');
+    await world.settle();
+    expect(reasonOf('Running', 'second')).to.equal('StoreInUse');
+  });
+
   it('stay successful if their Job is deleted, although two clocks differ', async () => {
     world.create();
     world.createBackup();

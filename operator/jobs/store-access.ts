@@ -75,5 +75,5 @@ function loginVariables(name: string): JobProgram['environment'] {
 export function storeKey({ s3, claimName }: BackupStore): string {
   return s3 === undefined
     ? `${claimName}`
-    : `${s3.endpoint ?? 's3:/'}/${s3.bucket}/${s3.prefix ?? ''}`;
+    : `${s3.endpoint?.replace(/\/+$/, '') ?? 's3:/'}/${s3.bucket}/${s3.prefix ?? ''}`;
 }
