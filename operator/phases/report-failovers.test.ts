@@ -1,3 +1,4 @@
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from '../limits.ts';
@@ -20,6 +21,19 @@ describe('the number of lost shards', () => {
     world.splitsShards = true;
     world.create({ shards: 3, replicationFactor: 1 });
     expect(await countLossesOfRestart(world)).to.equal(6);
+  });
+
+  it('counts the highest generations only once', async () => {
+    await using world = await World.start();
+    world.create();
+    await world.settle();
+    world.edit(resourceTypes.Lease, 'demo-shard-0', (lease) => {
+      const generation = String(Number.MAX_SAFE_INTEGER - 1);
+      const annotations = { ...lease.metadata.annotations, 'rdb.dev/generation': generation };
+      return { ...lease, metadata: { ...lease.metadata, annotations } };
+    });
+    await world.passMinutes(1);
+    expect(world.tools.history.countLosses(world.cluster.metadata.uid)).to.equal(1);
   });
 
   for (const [mode, losses] of [

@@ -50,7 +50,7 @@ export function parseReportedGenerations(
   const [time = '', runs = ''] = (text ?? '').split(' ');
   const generations: number[] = [];
   for (const run of runs.split(',')) {
-    const match = /^(\d{1,4})x(\d{1,15})$/.exec(run);
+    const match = /^(\d{1,4})x(\d{1,16})$/.exec(run);
     const count = Math.min(Number(match?.[1] ?? 0), shards - generations.length);
     generations.push(...Array.from({ length: count }, () => Number(match?.[2])));
   }
