@@ -125,6 +125,16 @@ export class CachedView implements View, AsyncDisposable {
       .filter(({ metadata }) => !this.#incomplete.has(metadata.namespace));
   }
 
+  /** Calls `onChange` for each cluster, and for each one that a backup or an import names. */
+  reportAllClusters(): void {
+    for (const resource of customResources) {
+      for (const object of (this.#informers.get(resource) ?? []).flatMap((one) => one.list())) {
+        const key = clusterKey(resource, object);
+        if (key !== undefined) this.#reportChange(key);
+      }
+    }
+  }
+
   async get(resource: Resource, { namespace, name }: ObjectKey) {
     const scope = resource.namespaced ? namespace : undefined;
     for (const informer of this.#informers.get(resource) ?? []) {

@@ -157,6 +157,21 @@ describe('the operator as a process', () => {
     expect([await leading(first), await leading(second)]).to.deep.equal(['1', '0']);
   });
 
+  it('queues nothing as a standby, and catches up when it takes over', async () => {
+    const first = start('a');
+    await until(() => world.find(resourceTypes.Lease, 'rdb-operator') !== undefined);
+    const second = start('b');
+    world.create();
+    await until(() => world.reasonOf('Ready') === 'Ready' && second.unready() === undefined);
+    await settled();
+    expect(await second.metrics.registry.metrics()).to.match(/^rdb_operator_queue_length 0$/m);
+    operators.shift();
+    await first[Symbol.asyncDispose]();
+    // New figures would also cause a reconcile, but not that of a missing cluster.
+    world.createBackup({ cluster: 'missing' });
+    await until(() => world.get(resourceTypes.RDbBackup, 'nightly').status !== undefined);
+  });
+
   it('shows every listed metric, and no series of a deleted cluster', async () => {
     const operator = start('a');
     world.create();

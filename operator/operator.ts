@@ -89,7 +89,10 @@ export class Operator implements AsyncDisposable {
     this.#view = new CachedView({
       client: this.#client,
       namespaces: options.watchNamespaces,
-      onChange: (key) => this.#queue.addAfter(key, limits.coalesceMs),
+      onChange: (key) => {
+        // Nobody takes keys from the queue of a standby, so former clusters would fill it.
+        if (this.#controller !== undefined) this.#queue.addAfter(key, limits.coalesceMs);
+      },
       onPod: (pod) => this.#tools.history.recordPod(pod),
       onError: (resource, error, name) => this.#logWatchError(resource, error, name),
     });
@@ -178,6 +181,7 @@ export class Operator implements AsyncDisposable {
         onReconciled: (result) => this.#handleReconciled(result),
       });
     });
+    this.#view.reportAllClusters();
   }
 
   #handleLostLeadership(reason: string): void {
