@@ -47,6 +47,29 @@ describe('the caches of the operator', () => {
     });
   }
 
+  it('return objects with their kind, which a real API server omits in lists', async () => {
+    await using world = await World.start();
+    const { PersistentVolumeClaim } = resourceTypes;
+    const metadata = { name: 'data-demo-0', labels: ownedLabels('demo', 'node') };
+    Reflect.deleteProperty(
+      world.api.objects.create(PersistentVolumeClaim, 'default', { metadata }),
+      'kind',
+    );
+    const connection = kubeconfigTextConnection(world.api.kubeconfig());
+    using _closing = { [Symbol.dispose]: () => connection.close() };
+    const ignore = () => {};
+    await using view = new CachedView({
+      ...{ client: new KubernetesClient({ connection }), namespaces: [] },
+      ...{ onChange: ignore, onPod: ignore, onError: ignore },
+    });
+    await view.ready();
+    const claims = await view.listOfCluster(PersistentVolumeClaim, {
+      namespace: 'default',
+      name: 'demo',
+    });
+    expect(claims.map(({ kind }) => kind)).to.deep.equal(['PersistentVolumeClaim']);
+  });
+
   it('ignore a huge Lease that a node of another cluster has labelled for this one', async () => {
     await using world = await World.start();
     const metadata = { labels: ownedLabels('demo', 'node') };

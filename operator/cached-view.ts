@@ -129,7 +129,7 @@ export class CachedView implements View, AsyncDisposable {
   reportAllClusters(): void {
     for (const resource of customResources) {
       for (const object of (this.#informers.get(resource) ?? []).flatMap((one) => one.list())) {
-        const key = clusterKey(resource, object);
+        const key = clusterKey(object);
         if (key !== undefined) this.#reportChange(key);
       }
     }
@@ -212,6 +212,8 @@ export class CachedView implements View, AsyncDisposable {
   #handleEvent(resource: Resource, event: InformerEvent<KubernetesObject>): void {
     const { object } = event;
     const { onPod } = this.#options;
+    // Objects in lists have no kind, but messages and searches for Events need it.
+    Object.assign(object, { kind: resource.kind });
     if (resource === Node) {
       this.#handleHostEvent(event);
       return;
@@ -219,9 +221,8 @@ export class CachedView implements View, AsyncDisposable {
     if (resource === resourceTypes.Pod && !(object instanceof OversizedObject)) {
       onPod(object as Pod);
     }
-    const key = clusterKey(resource, object);
-    const formerKey =
-      event.kind === 'put' && event.before ? clusterKey(resource, event.before) : undefined;
+    const key = clusterKey(object);
+    const formerKey = event.kind === 'put' && event.before ? clusterKey(event.before) : undefined;
     // Otherwise the former cluster would keep the last state of this object forever.
     if (formerKey !== undefined && formerKey !== key) {
       this.#updateIndex(resource, formerKey, { kind: 'deleted', object });
@@ -256,7 +257,7 @@ export class CachedView implements View, AsyncDisposable {
     if (kind === 'deleted' || isSame) return;
     for (const informer of this.#informers.get(resourceTypes.Pod) ?? []) {
       for (const pod of informer.list()) {
-        const key = clusterKey(resourceTypes.Pod, pod);
+        const key = clusterKey(pod);
         if (key !== undefined && (pod as Pod).spec?.nodeName === object.metadata.name) {
           this.#reportChange(key);
         }
@@ -279,10 +280,9 @@ function requireContent(resource: Resource, object: KubernetesObject): Kubernete
   return object;
 }
 
-function clusterKey({ kind }: Resource, object: KubernetesObject): string | undefined {
+function clusterKey(object: KubernetesObject): string | undefined {
   const { namespace = '' } = object.metadata;
-  // Objects in lists have no kind.
-  const name = clusterNameOf({ ...object, kind });
+  const name = clusterNameOf(object);
   return name === undefined ? undefined : keyText({ namespace, name });
 }
 
