@@ -4,7 +4,7 @@
  *
  * Each function returns the end of a sentence about the Secret, or undefined if it finds no problem.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { checkCertificateBlock, RefusedKeyError } from './certificate-cost.ts';
 import { checkChain } from './check-chain.ts';
@@ -36,7 +36,7 @@ export function findKeyPairProblem({ certificate, key }: KeyPair): string | unde
     const [own] = chain;
     const problem = findKeyKindProblem(key) ?? findChainProblem(chain);
     if (problem !== undefined) return problem;
-    if (!own.checkPrivateKey(createPrivateKey(key))) {
+    if (!isKeyOf(own, createPrivateKey(key))) {
       return 'has a tls.key that does not belong to tls.crt';
     }
     createSecureContext({ cert: certificate, key });
@@ -44,6 +44,14 @@ export function findKeyPairProblem({ certificate, key }: KeyPair): string | unde
   } catch (error) {
     return `has no valid certificate: ${(error as Error).message}`;
   }
+}
+
+/** OpenSSL only compares the public part of a key. With a curve, it never checks the private part against that. */
+function isKeyOf(certificate: X509Certificate, key: KeyObject): boolean {
+  if (!certificate.checkPrivateKey(key)) return false;
+  if (key.asymmetricKeyType !== 'ec') return true;
+  const data = Buffer.alloc(0);
+  return verify('sha256', data, certificate.publicKey, sign('sha256', data, key));
 }
 
 /** The operator would not talk to a node that presents such a chain. */

@@ -103,6 +103,15 @@ describe('managed certificates', () => {
     }
   });
 
+  it('are replaced if only the private part of their key is damaged', async () => {
+    const first = await renew(nothing);
+    // In the format PKCS #8, this byte is in the private number.
+    const key = flipByte(first.server.key, () => 40);
+    expect((await renew({ ...first, server: { ...first.server, key } })).server.key).not.to.equal(
+      key,
+    );
+  });
+
   it('keep clients connected when the authority approaches its end', async () => {
     const first = await renew(nothing);
     const years = (limits.authorityMs - limits.authorityRenewBeforeMs) / dayMs + 1;
@@ -131,6 +140,16 @@ describe('managed certificates', () => {
 
 function isSignedBy(certificate: string, authority: string): boolean {
   return new X509Certificate(certificate).verify(new X509Certificate(authority).publicKey);
+}
+
+/** Damages a block in the format PEM. `findByte` gets its content in the format DER. */
+function flipByte(text: string, findByte: (der: Buffer) => number): string {
+  const [begin, ...lines] = text.trim().split('\n');
+  const end = lines.pop();
+  const der = Buffer.from(lines.join(''), 'base64');
+  const at = findByte(der);
+  der.writeUInt8(der.readUInt8(at) ^ 1, at);
+  return `${begin}\n${der.toString('base64').replace(/.{1,64}/g, '$&\n')}${end}\n`;
 }
 
 function remainingDays({ server }: ManagedCertificates, afterDays: number): number {
