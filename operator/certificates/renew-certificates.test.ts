@@ -122,6 +122,15 @@ describe('managed certificates', () => {
     expect(isSignedBy(second.server.certificate, first.authority.certificate)).to.equal(true);
   });
 
+  it('are issued again if the key in an earlier authority is damaged', async () => {
+    const first = await renew(nothing);
+    const { publicKey } = new X509Certificate(first.trusted);
+    const key = publicKey.export({ type: 'spki', format: 'der' });
+    const trusted = flipByte(first.trusted, (der) => der.indexOf(key) + key.length - 1);
+    const { server, authority } = await renew({ ...first, authority: undefined, trusted });
+    expect(isSignedBy(server.certificate, authority.certificate)).to.equal(true);
+  });
+
   it('change the authority slowly if its key is lost', async () => {
     const first = await renew(nothing);
     const lost = await renew({ ...first, authority: undefined }, 10);

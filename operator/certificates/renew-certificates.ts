@@ -98,7 +98,8 @@ function formerAuthorities(
     try {
       const [certificate] = parseCertificates(text);
       const isKnown = certificate.toString() === new X509Certificate(current).toString();
-      return certificate.ca && !isKnown && isValid(certificate, nowMs, nowMs) ? [certificate] : [];
+      const isAuthority = certificate.ca && isOurKind(certificate);
+      return isAuthority && !isKnown && isValid(certificate, nowMs, nowMs) ? [certificate] : [];
     } catch {
       return [];
     }
@@ -138,7 +139,7 @@ function covers(certificate: X509Certificate, host: string): boolean {
   return found !== undefined;
 }
 
-/** Whether this operator can sign with the key. */
+/** Whether this operator can sign with the key. Throws if the key is damaged. */
 function isOurKind({ publicKey }: X509Certificate): boolean {
   return publicKey.asymmetricKeyDetails?.namedCurve === 'prime256v1';
 }
