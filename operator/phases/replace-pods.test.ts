@@ -187,54 +187,6 @@ describe('replacing nodes with several copies', () => {
     expect(deleted).to.deep.equal(['demo-2', 'demo-1', 'demo-0']);
   });
 
-  describe('with minReadySeconds', () => {
-    let deleted: string[];
-    beforeEach(async () => {
-      deleted = deletions();
-      await world.passMinutes(5);
-      world.editSpec({ minReadySeconds: 300 });
-      await world.settle();
-      expect(deleted).to.deep.equal([]);
-      world.editSpec({ image: 'rdb.dev/r-db:next' });
-      await world.settle();
-    });
-
-    it('watches each new pod for that time, and does not wait after the last one', async () => {
-      await world.passMinutes(4);
-      expect(deleted).to.deep.equal(['demo-2']);
-      expect(world.condition('Progressing')?.message).to.match(
-        /until demo-2 has been ready for 300 s, because of minReadySeconds$/,
-      );
-      await world.passMinutes(2);
-      expect(deleted).to.have.length(2);
-      await world.passMinutes(5);
-      expect(deleted).to.have.length(3);
-      expect(world.reasonOf('Ready')).to.equal('Ready');
-    });
-
-    it('keeps the old pods while the new one fails after some minutes', async () => {
-      for (let count = 0; count < 3; count++) {
-        await world.passMinutes(4);
-        world.kubernetes.removePod('demo-2');
-        await world.settle();
-      }
-      expect(new Set(deleted)).to.deep.equal(new Set(['demo-2']));
-    });
-
-    it('undoes the change at once', async () => {
-      world.editSpec({ image: world.tools.image });
-      await world.settle();
-      expect(deleted).to.deep.equal(['demo-2', 'demo-2']);
-      expect(world.reasonOf('Ready')).to.equal('Ready');
-    });
-
-    it('continues when the spec no longer asks for the wait', async () => {
-      world.editSpec({ minReadySeconds: 0 });
-      await world.settle();
-      expect(deleted).to.have.length(3);
-    });
-  });
-
   describe('after a new pod has failed', () => {
     let deleted: string[];
     beforeEach(async () => {

@@ -8,7 +8,8 @@ import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { lacksShardLease } from '../plan/missing-leases.ts';
 import { planReplacement, type Replacement, replaceOnlyCopy } from '../plan/plan-replacement.ts';
-import { describeCrashes, isReady, mayRunNode, waitingSinceMs } from '../plan/pod-health.ts';
+import { isReady, mayRunNode } from '../plan/pod-health.ts';
+import { awaitProbation } from '../plan/probation.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { interimTemplateOf } from './apply-statefulset.ts';
 import { confirmSurvival } from './confirm-survival.ts';
@@ -34,7 +35,7 @@ export async function replaceNextPod(context: Context): Promise<void> {
   const toMount = await findNodeToMount(context, template);
   findings.replacement =
     toMount === undefined || planned.kind === 'done'
-      ? awaitStablePods(context, spareLeavingPods(context, replacement))
+      ? awaitProbation(context, spareLeavingPods(context, replacement))
       : { kind: 'replace', node: toMount, outdated: planned.outdated };
   if (findings.replacement.kind !== 'replace' || cluster.spec.paused || statefulSet === undefined) {
     return;
@@ -61,27 +62,6 @@ export async function replaceNextPod(context: Context): Promise<void> {
     message: `Deleting pod ${name}, so that a new one starts with template ${hash}`,
     occasion: `${pod.metadata.uid} ${hash}`,
   });
-}
-
-/** A wrong template can end a pod after it was ready. So new pods must stay ready before a good one goes, above all after a failure. */
-function awaitStablePods(context: Context, replacement: Replacement): Replacement {
-  if (replacement.kind !== 'replace' || !isReady(replacement.node.pod)) return replacement;
-  const { observed, cluster, findings, tools, nowMs } = context;
-  const { outdated } = replacement;
-  const minReadyMs = (cluster.spec.minReadySeconds ?? 0) * 1000;
-  for (const { name, pod } of observed.nodes) {
-    if (pod === undefined || !isReady(pod) || outdated.includes(name)) continue;
-    const eviction = tools.history.findEviction(pod);
-    const failure = eviction === undefined ? describeCrashes(pod) : `evicted: ${eviction}`;
-    const durationMs = Math.max(minReadyMs, failure === undefined ? 0 : limits.unhealthyAfterMs);
-    const leftMs = waitingSinceMs(pod) + durationMs - nowMs;
-    // The clock of the pod's host can be ahead, which must not delay a rollout without a probation.
-    if (durationMs === 0 || !(leftMs > 0)) continue;
-    requestRecheck(findings, Math.min(leftMs, limits.resyncMs));
-    const probation = { node: name, durationMs, failure };
-    return { kind: 'wait', outdated, underReplicated: [], probation };
-  }
-  return replacement;
 }
 
 /** A restart would only delay pods that go soon. So they get some time, unless the scale-in is refused. */

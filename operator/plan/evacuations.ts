@@ -11,6 +11,7 @@ import type { ObservedNode } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { planReplacement } from './plan-replacement.ts';
 import { conditionOf, isReady, isTerminating, passesProbe } from './pod-health.ts';
+import { awaitProbation } from './probation.ts';
 import { neededNodes, remainingNodes } from './remaining-nodes.ts';
 
 export function findEvacuations(context: Context): ReadonlySet<string> {
@@ -19,7 +20,7 @@ export function findEvacuations(context: Context): ReadonlySet<string> {
   const { template } = context.findings;
   if (template === undefined || remainingNodes(observed).length === 1) return new Set();
   const accepted = context.acceptance.templateHash === template.hash;
-  const replacement = planReplacement(observed, { template, accepted });
+  const replacement = awaitProbation(context, planReplacement(observed, { template, accepted }));
   const isNext = replacement.kind === 'evacuate' || replacement.kind === 'replace';
   // A node that ends still serves for a moment, and must not get its shards back.
   const terminating = observed.nodes.filter(({ pod }) => pod !== undefined && isTerminating(pod));
