@@ -75,7 +75,7 @@ export function approvalOf({ metadata }: RDbCluster): string | undefined {
 
 export function approveCommand({ metadata }: RDbCluster, id: string): string {
   const { namespace, name } = metadata;
-  return `kubectl -n ${namespace} annotate rdb ${name} ${annotations.approveRebalance}=${id}`;
+  return `kubectl -n ${namespace} annotate --overwrite rdb ${name} ${annotations.approveRebalance}=${id}`;
 }
 
 function isPossible(
