@@ -134,6 +134,22 @@ describe('passwords of a cluster', () => {
     expect(world.get(resourceTypes.Secret, 'demo-auth').data).to.deep.equal(secret.data);
   });
 
+  it('stay in a Secret that has lost its owner, and the advice repairs that', async () => {
+    putSecret('demo-auth', { password: 'bWluZQ==' });
+    world.create();
+    await world.settle();
+    const [, patch = ''] = / -p '(.*)'$/.exec(world.condition('Degraded')?.message ?? '') ?? [];
+    world.edit(resourceTypes.Secret, 'demo-auth', (secret) => ({
+      ...secret,
+      metadata: { ...secret.metadata, ...(JSON.parse(patch) as KubernetesObject).metadata },
+    }));
+    await world.settle();
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+    expect(world.get(resourceTypes.Secret, 'demo-auth').data).to.deep.equal({
+      password: 'bWluZQ==',
+    });
+  });
+
   it('are required by default, in new clusters', async () => {
     world.create();
     await world.settle();

@@ -1,9 +1,11 @@
 /** The messages of conditions about shards, nodes and data. */
+
 import { problemText } from '@r-db/planner/find-problem.ts';
 import { leaseSelector } from '@r-db/proto/leases.ts';
 import { linesText, namesText, rangesText } from '../condition-format.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
+import { ownerReference } from '../specs/owned-object.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
 import { policyForLoss } from './loss-policy.ts';
@@ -26,7 +28,7 @@ export function faultText(context: Context): string {
 
 /** Never advises the deletion of an object that running nodes need. */
 function foreignText({ findings: { foreign }, observed, cluster }: Context): string {
-  const { peerSecret } = objectNames(cluster.metadata.name);
+  const { authSecret, peerSecret } = objectNames(cluster.metadata.name);
   const isSecretUsed =
     foreign.includes(`Secret ${peerSecret}`) &&
     observed.nodes.some(({ pod }) => mayRun(pod) && mountsSecret(pod, peerSecret));
@@ -34,6 +36,13 @@ function foreignText({ findings: { foreign }, observed, cluster }: Context): str
     return (
       `${namesText(foreign)} does not belong to this cluster, as after a deletion with --cascade=orphan. ` +
       `Don't delete it yet, because pods with data can need it. Follow "Objects without an owner" in docs/operations.md`
+    );
+  }
+  if (foreign.every((name) => name === `Secret ${authSecret}`)) {
+    const patch = JSON.stringify({ metadata: { ownerReferences: [ownerReference(cluster)] } });
+    return (
+      `Secret ${authSecret} does not belong to this cluster, as after kubectl replace. Clients can need its password. ` +
+      `Unless another program manages it, give it to the cluster: kubectl -n ${cluster.metadata.namespace} patch secret ${authSecret} --type=merge -p '${patch}'`
     );
   }
   return (
