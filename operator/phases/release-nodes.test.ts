@@ -90,6 +90,19 @@ describe('a cluster that changes its number of nodes', () => {
     expect(names(resourceTypes.Pod)).to.have.length(3);
   });
 
+  it('gets no more pods than a spec can have if that happens without a StatefulSet', async () => {
+    world.create();
+    await world.settle();
+    world.edit(resourceTypes.Lease, 'demo-shard-0', (lease) => {
+      const annotations = { ...lease.metadata.annotations, 'rdb.dev/assignment': 'demo-99999' };
+      return { ...lease, metadata: { ...lease.metadata, annotations } };
+    });
+    const set = () => world.get(resourceTypes.StatefulSet, 'demo');
+    world.api.objects.delete(resourceTypes.StatefulSet, set() as never);
+    await world.reconcile();
+    expect(set().spec?.['replicas']).to.be.at.most(1024);
+  });
+
   it('reverses when the number changes half-way', async () => {
     world.create({ nodes: 4, replicationFactor: 2 });
     await world.settle();

@@ -32,8 +32,11 @@ export async function countPods(context: Context): Promise<number> {
   if (typeof replicas === 'number' && replicas <= count) return count;
   if (typeof replicas === 'number' && wantedPlacement(context).needsAllPods) return replicas;
   const named = await countNamedPods(context);
-  // A node can write any name into a Lease. That may keep pods, but must not add any.
-  return Math.max(count, typeof replicas === 'number' ? Math.min(named, replicas) : named);
+  // A node can write any name into a Lease. That may keep pods, but must not add any to an existing StatefulSet.
+  return Math.max(
+    count,
+    Math.min(named, typeof replicas === 'number' ? replicas : limits.nodesMax),
+  );
 }
 
 /** Asks the API server, because old caches can lack whole nodes. */
