@@ -5,12 +5,13 @@ import { createInterface } from 'node:readline';
 import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
+import { DatabaseMap } from '../import/database-map.ts';
 import { watchGenerations } from '../import/generation-watch.ts';
 import { importKeys } from '../import/import-keys.ts';
 import { ImportReport } from '../import/import-report.ts';
 import { findMasters, importMasters } from '../import/import-server.ts';
 import { parseName } from '../import/key-names.ts';
-import { pauseMs, progressMs, shownKeyBytes, shownKeysMax } from '../import/limits.ts';
+import { databases, pauseMs, progressMs, shownKeyBytes, shownKeysMax } from '../import/limits.ts';
 import { hasFurtherData, laterWrites, versionOf } from '../import/rdb-file.ts';
 import { readOrders, serveProgress, summarizeProgress } from '../import/serve-progress.ts';
 import { isSourceAddress, parseSourceAddress } from '../import/source-address.ts';
@@ -35,6 +36,10 @@ export const importData: ClusterCommand = {
   options: {
     replace: { help: 'replace keys that exist; without this option, the cluster must be empty' },
     flush: { help: 'delete all keys of the cluster first' },
+    'database-offset': {
+      value: 'N',
+      help: 'add N to the number of each database: 1 imports database 0 into /1 (default 0)',
+    },
     'cut-over': { help: 'with a URL: pause writes there as soon as the cluster has all of them' },
     [acceptMissing]: {
       help: "take over and succeed without the data that the cluster can't store",
@@ -54,23 +59,25 @@ export const importData: ClusterCommand = {
     if (args.flag('cut-over') && !isLive) {
       throw new UsageError('--cut-over needs the URL of a server, such as redis://host:6379');
     }
+    const offset = args.integer('database-offset', { min: 0, max: databases - 1 });
     const report = new ImportReport();
+    const run: Import = { client, context, report, databaseMap: new DatabaseMap(offset) };
     report.acceptsMissing = args.flag(acceptMissing);
     const startedMs = Date.now();
     const { progressPort, resultFile } = importFrom;
     const server = progressPort ? await serveProgress(report, Number(progressPort)) : undefined;
-    const progress = setInterval(() => showProgress(context, report), progressMs);
+    const progress = setInterval(() => showProgress(run), progressMs);
     try {
-      await (isLive ? importLive : importFile)(source, { client, context, report });
+      await (isLive ? importLive : importFile)(source, run);
     } catch (error) {
-      showProblems(output, report);
+      showProblems(run);
       if (report.hasBegun) output.error('The import can already have changed keys of the cluster.');
       throw error;
     } finally {
       clearInterval(progress);
       await server?.[Symbol.asyncDispose]();
     }
-    showReport(output, report, Date.now() - startedMs);
+    showReport(run, Date.now() - startedMs);
     const { needsAcceptance, sources } = report;
     const takesOver = args.flag('cut-over') || Boolean(importFrom.cutOverFile);
     const lacksWrites = takesOver && sources.some(({ warning }) => warning);
@@ -84,9 +91,13 @@ interface Import {
   readonly client: Client;
   readonly context: CommandContext;
   readonly report: ImportReport;
+  readonly databaseMap: DatabaseMap;
 }
 
-async function importFile(file: string, { client, context, report }: Import): Promise<void> {
+async function importFile(
+  file: string,
+  { client, context, report, databaseMap }: Import,
+): Promise<void> {
   const reader = new ByteReader(await openFile(file, context));
   const name = file === '-' ? 'standard input' : file;
   // With --flush, the next step deletes the keys of the cluster.
@@ -95,13 +106,17 @@ async function importFile(file: string, { client, context, report }: Import): Pr
   });
   await using writer = await openWriter(client, context, report);
   const checkCluster = await watchGenerations(client, context.signal);
-  await importKeys(reader, { writer, report, replaces: context.args.flag('replace'), name });
+  const replaces = context.args.flag('replace');
+  await importKeys(reader, { writer, report, databaseMap, replaces, name });
   await checkCluster();
   if (await hasFurtherData(reader)) report.addProblem(laterWrites);
   report.addEvictions(await writer.evictions.countNewEvictions());
 }
 
-async function importLive(url: string, { client, context, report }: Import): Promise<void> {
+async function importLive(
+  url: string,
+  { client, context, report, databaseMap }: Import,
+): Promise<void> {
   const { args, timeoutMs, signal, importFrom } = context;
   const address = parseSourceAddress(url, await readCertificates(importFrom));
   if (address === undefined) {
@@ -111,7 +126,7 @@ async function importLive(url: string, { client, context, report }: Import): Pro
   await using writer = await openWriter(client, context, report);
   const replaces = args.flag('replace');
   const checkCluster = await watchGenerations(client, signal);
-  const options = { writer, report, replaces, timeoutMs, signal, checkCluster };
+  const options = { writer, report, databaseMap, replaces, timeoutMs, signal, checkCluster };
   if (args.flag('cut-over')) {
     await importMasters(masters, { ...options, cutOver: Promise.resolve() });
     return;
@@ -183,7 +198,9 @@ function warnOfSentinels(output: Output, sources: ImportReport['sources']): void
   }
 }
 
-function showProgress({ output, importFrom }: CommandContext, report: ImportReport): void {
+function showProgress(run: Import): void {
+  const { context, report } = run;
+  const { output, importFrom } = context;
   const { keys, sources } = report;
   warnOfSentinels(output, sources);
   const following = sources.filter(({ lagBytes }) => lagBytes !== undefined);
@@ -191,7 +208,7 @@ function showProgress({ output, importFrom }: CommandContext, report: ImportRepo
   for (const { name, phase, commands, lagBytes } of following) {
     output.error(`${name}: ${phase}, ${commands} commands, ${lagBytes} bytes behind`);
   }
-  showProblems(output, report);
+  showProblems(run);
   if (following.length > 0 && report.needsAcceptance && report.acceptsMissing === undefined) {
     const how = importFrom.cutOverFile ? 'set spec.acceptMissing' : `enter "${acceptMissing}"`;
     output.error(
@@ -243,8 +260,9 @@ async function openWriter(
   }
 }
 
-function showReport(output: Output, report: ImportReport, ms: number): void {
-  const { keys, expiredKeys, problems, sources } = report;
+function showReport(run: Import, ms: number): void {
+  const { output } = run.context;
+  const { keys, expiredKeys, problems, sources } = run.report;
   if (output.json) {
     const shown = problems.map(({ reason, count, example }) => ({
       ...{ reason, count },
@@ -265,15 +283,16 @@ function showReport(output: Output, report: ImportReport, ms: number): void {
     output.line(`${name}: ${commands} later commands, ${comparedKeys} random keys are equal`);
     output.line(`${name} accepts no writes for ${pauseMs / 60_000} minutes. ${advice}`);
   }
-  showProblems(output, report);
+  showProblems(run);
 }
 
 const quoteKey = (key: Buffer): string => `"${printable(key.subarray(0, shownKeyBytes))}"`;
 
-function showProblems(output: Output, { problems, missing }: ImportReport): void {
+function showProblems({ context: { output }, report, databaseMap }: Import): void {
+  const { problems, missing } = report;
   for (const name of [...missing.keys()].slice(0, shownKeysMax)) {
     const { database, key } = parseName(name);
-    output.error(`missing in database ${database}: ${quoteKey(key)}`);
+    output.error(`missing in ${databaseMap.describe(database)}: ${quoteKey(key)}`);
   }
   for (const { reason, count, example } of problems) {
     const key = example === undefined ? '' : `, such as ${quoteKey(example)}`;

@@ -64,7 +64,7 @@ describe('the comparison of random keys', () => {
     const source = fakeServer({ DUMP: Buffer.alloc(12).fill(99, 0, 1) });
     const cluster = fakeServer({ DUMP: null });
     expect(await compareSamples(source, cluster).then(String, String)).to.contain('is different');
-    expect(await compareSamples(source, cluster, () => true)).to.equal(0);
+    expect(await compareSamples(source, cluster, { isMissing: () => true })).to.equal(0);
   });
 
   it('finds that a long value has lost its expiry', async () => {

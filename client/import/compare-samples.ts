@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
+import { DatabaseMap } from './database-map.ts';
 import { nameOf } from './key-names.ts';
 import {
   comparedBytesMax,
@@ -23,6 +24,12 @@ const sizeCommands = {
   stream: 'XLEN',
 } as const;
 
+interface SampleOptions {
+  readonly databaseMap?: DatabaseMap;
+  /** Whether the cluster can lack the key with this name. */
+  readonly isMissing?: (name: string) => boolean;
+}
+
 /**
  * Returns how many keys were equal. Rejects with INVALID if one is different. The source must not change
  * meanwhile. Long values only need the same length, because their content would prolong the pause.
@@ -30,22 +37,24 @@ const sizeCommands = {
 export async function compareSamples(
   source: RedisConnection,
   cluster: RedisConnection,
-  isMissing: (name: string) => boolean = () => false,
+  { databaseMap = new DatabaseMap(), isMissing = () => false }: SampleOptions = {},
 ): Promise<number> {
   const keyspace = String(await source.call('INFO', 'keyspace'));
   let compared = 0;
   for (const [line, digits] of keyspace.matchAll(/^db(\d+):.*/gm)) {
-    const database = Number(digits);
+    const sourceDatabase = Number(digits);
+    const database = databaseMap.toCluster(sourceDatabase);
     if (database >= databases) continue;
     const hasExpiringFields = /(subexpiry|volatile_items)=[1-9]/.test(line);
-    await Promise.all([source, cluster].map((server) => server.call('SELECT', database)));
+    await Promise.all([source.call('SELECT', sourceDatabase), cluster.call('SELECT', database)]);
     await Promise.all(
       (await pickKeys(source)).map(async (key) => {
         if (isMissing(nameOf(database, key))) return;
         const result = await isEqual(key, { source, cluster, database, hasExpiringFields });
         if (result === true) compared++;
         if (result === false) {
-          throw new RdbError('INVALID', `the key "${key}" in database ${database} is different`);
+          const place = databaseMap.describe(database);
+          throw new RdbError('INVALID', `the key "${key}" in ${place} is different`);
         }
       }),
     );

@@ -8,6 +8,7 @@ import type { ClusterWriter } from './cluster-writer.ts';
 import { compareSamples } from './compare-samples.ts';
 import { connectSource } from './connect-source.ts';
 import type { CutOver } from './cut-over.ts';
+import type { DatabaseMap } from './database-map.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
@@ -21,6 +22,7 @@ import { StreamWriter } from './stream-writer.ts';
 export interface FollowOptions {
   readonly writer: ClusterWriter;
   readonly report: ImportReport;
+  readonly databaseMap: DatabaseMap;
   /** Keys of the cluster can have the same names, and are replaced. */
   readonly replaces: boolean;
   /** Time to connect, in milliseconds. */
@@ -40,7 +42,7 @@ export async function followServer(
   opened: ReplicationLink,
   options: FollowOptions,
 ): Promise<void> {
-  const { writer, report, replaces } = options;
+  const { writer, report } = options;
   await using link = opened;
   const progress = await announceSource(address, options);
   const expiring = new ExpiringKeys();
@@ -51,7 +53,7 @@ export async function followServer(
   await requireSameHistory(source, link);
   await using cluster = await writer.connectAgain();
   const { valueBytesMax } = writer;
-  const stream = new StreamWriter({ cluster, source, report, expiring, replaces, valueBytesMax });
+  const stream = new StreamWriter({ ...options, cluster, source, expiring, valueBytesMax });
   stream.applied = link.applied ?? 0;
   progress.phase = 'following';
   const isEnding = new AbortController();
@@ -139,6 +141,7 @@ async function measureLag(options: TakeOver): Promise<void> {
 interface TakeOver {
   readonly writer: ClusterWriter;
   readonly report: ImportReport;
+  readonly databaseMap: DatabaseMap;
   readonly address: RedisAddress;
   readonly cutOver: CutOver;
   readonly signal: AbortSignal;
@@ -176,11 +179,10 @@ async function takeOver(options: TakeOver): Promise<void> {
   progress.lagBytes = 0;
   progress.commands = stream.commands;
   report.addEvictions(await writer.evictions.countNewEvictions());
-  progress.comparedKeys = await compareSamples(
-    source,
-    cluster,
-    (name) => report.hasEvictions || report.canBeMissing(name),
-  );
+  progress.comparedKeys = await compareSamples(source, cluster, {
+    databaseMap: options.databaseMap,
+    isMissing: (name) => report.hasEvictions || report.canBeMissing(name),
+  });
   progress.phase = 'done';
 }
 

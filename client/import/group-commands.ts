@@ -3,6 +3,7 @@
  * commit of all earlier commands. So in the order of the source, each command could need its own commit.
  */
 import { unreachable } from '@r-db/proto/unreachable.ts';
+import type { DatabaseMap } from './database-map.ts';
 import { type Execution, planExecution } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
 
@@ -18,13 +19,14 @@ export interface PlannedCommand extends ReplicatedCommand {
 export function groupCommands(
   commands: readonly ReplicatedCommand[],
   firstDatabase: number,
+  databaseMap: DatabaseMap,
 ): { readonly planned: readonly PlannedCommand[]; readonly lastDatabase: number } {
   const groups: PlannedCommand[][] = [];
   const pending: PlannedCommand[] = [];
   const takeGroups = () => groupByDatabase(pending.splice(0), (one) => one.database);
   let database = firstDatabase;
   for (const { words, offset } of commands) {
-    const execution = planExecution(words, database);
+    const execution = planExecution(words, database, databaseMap);
     switch (execution.kind) {
       case 'ignore':
         break;

@@ -2,16 +2,18 @@
 import { RdbError } from '../rdb-error.ts';
 import { type ByteReader, FormatError } from './byte-reader.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
+import type { DatabaseMap } from './database-map.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
 import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf } from './key-names.ts';
 import { databases } from './limits.ts';
-import { readRdb } from './rdb-file.ts';
+import { type RdbHandler, readRdb } from './rdb-file.ts';
 
 export interface ImportKeysOptions {
   readonly writer: ClusterWriter;
   readonly report: ImportReport;
+  readonly databaseMap: DatabaseMap;
   /** Keys of the cluster can have the same names, and are replaced. */
   readonly replaces: boolean;
   /** Names the data in errors. */
@@ -26,35 +28,36 @@ export interface ImportKeysOptions {
  */
 export async function importKeys(
   reader: ByteReader,
-  { writer, report, replaces, name, expiring }: ImportKeysOptions,
+  { writer, report, databaseMap, replaces, name, expiring }: ImportKeysOptions,
 ): Promise<void> {
   let latest: Buffer | undefined;
+  const handler: RdbHandler = {
+    onPart: (part) => {
+      const { database, key, expireAtMs } = part;
+      expiring?.notePart(part);
+      if (database >= databases) return undefined;
+      const isFirst = key !== latest;
+      // A key that expires meanwhile needs its other parts, because the last one can set the expiry.
+      if (isFirst && expireAtMs !== undefined && expireAtMs <= Date.now()) return undefined;
+      latest = key;
+      return writer.write(database, key, commandsOf(part, replaces && isFirst));
+    },
+    onKey: ({ database, key, expireAtMs }) => {
+      if (database >= databases) {
+        report.addMissingKey(nameOf(database, key), wrongDatabase);
+      } else if (expireAtMs !== undefined && expireAtMs <= Date.now()) report.expiredKeys++;
+      else report.keys++;
+    },
+    onRefusedKey: ({ database, key }, reason) => {
+      // The cluster can refuse an earlier part, too, and the key must only count once.
+      report.keys++;
+      report.refuseKey(key, reason, database);
+      return writer.removeKey(database, key);
+    },
+    onRefusedData: (what) => report.addProblem(what),
+  };
   try {
-    await readRdb(reader, {
-      onPart: (part) => {
-        const { database, key, expireAtMs } = part;
-        expiring?.notePart(part);
-        if (database >= databases) return undefined;
-        const isFirst = key !== latest;
-        // A key that expires meanwhile needs its other parts, because the last one can set the expiry.
-        if (isFirst && expireAtMs !== undefined && expireAtMs <= Date.now()) return undefined;
-        latest = key;
-        return writer.write(database, key, commandsOf(part, replaces && isFirst));
-      },
-      onKey: ({ database, key, expireAtMs }) => {
-        if (database >= databases) {
-          report.addMissingKey(nameOf(database, key), wrongDatabase);
-        } else if (expireAtMs !== undefined && expireAtMs <= Date.now()) report.expiredKeys++;
-        else report.keys++;
-      },
-      onRefusedKey: ({ database, key }, reason) => {
-        // The cluster can refuse an earlier part, too, and the key must only count once.
-        report.keys++;
-        report.refuseKey(key, reason, database);
-        return writer.removeKey(database, key);
-      },
-      onRefusedData: (what) => report.addProblem(what),
-    });
+    await readRdb(reader, handler, databaseMap);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
     await writer.settle();

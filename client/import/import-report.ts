@@ -4,7 +4,7 @@ import { nameOf, parseName } from './key-names.ts';
 import { databases, missingKeysMax, problemsMax } from './limits.ts';
 import { ownedByModule } from './rdb-values.ts';
 
-export const wrongDatabase = `the database must be from 0 to ${databases - 1}`;
+export const wrongDatabase = `the database must be from 0 to ${databases - 1} in the cluster`;
 
 export const evictionReason =
   'the cluster has evicted keys for lack of memory, so collections can be incomplete: give it more memory, and begin again';

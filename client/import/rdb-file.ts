@@ -1,5 +1,6 @@
 /** Reads an RDB file, or the same data from a live server. */
 import { type ByteReader, FormatError } from './byte-reader.ts';
+import { DatabaseMap } from './database-map.ts';
 import { skipModuleData } from './rdb-modules.ts';
 import { readLength, readLongString, readString } from './rdb-strings.ts';
 import { readValue, type ValuePart } from './rdb-values.ts';
@@ -49,13 +50,20 @@ const valkeyVersion = 80;
 export const laterWrites =
   'the writes behind the snapshot of an append-only file: run SAVE, and import dump.rdb with --flush';
 
-/** Reads everything up to the checksum. Throws FormatError if the data is damaged or ends early. */
-export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<void> {
+/**
+ * Reads everything up to the checksum. The handler gets the cluster's numbers of the databases.
+ * Throws FormatError if the data is damaged or ends early.
+ */
+export async function readRdb(
+  reader: ByteReader,
+  handler: RdbHandler,
+  databaseMap = new DatabaseMap(),
+): Promise<void> {
   reader.restartChecksum();
   const version = await versionOf(reader);
   await reader.skip(headerBytes);
   const isValkey = version >= valkeyVersion;
-  let database = 0;
+  let database = databaseMap.toCluster(0);
   let expireAtMs: bigint | undefined;
   for (;;) {
     if (!reader.has(1)) await reader.need(1);
@@ -65,7 +73,7 @@ export async function readRdb(reader: ByteReader, handler: RdbHandler): Promise<
         if (version >= checksumVersion) await compareChecksum(reader);
         return;
       case opcodes.database:
-        database = await readLength(reader);
+        database = databaseMap.toCluster(await readLength(reader));
         break;
       case opcodes.expiryMs:
         expireAtMs = (await reader.read(8)).readBigInt64LE();

@@ -1,5 +1,6 @@
 /** Finds the keys of commands that a live source has executed, and how a cluster can execute them. */
 import { keyToSlot } from '@r-db/proto/slots.ts';
+import type { DatabaseMap } from './database-map.ts';
 import { commandWordsMax } from './limits.ts';
 
 /** Commands about connections, messages and scripts. They change no keys. */
@@ -70,24 +71,29 @@ export type Execution =
   /** The cluster might lack the command, or the keys are in several slots. So the source must send the keys again. */
   | { readonly kind: 'copy' };
 
-/** `words`: name and arguments of the command. */
-export function planExecution(words: readonly Buffer[], database: number): Execution {
+/** `words`: name and arguments of the command. `database` and the result have the cluster's numbers. */
+export function planExecution(
+  words: readonly Buffer[],
+  database: number,
+  databaseMap: DatabaseMap,
+): Execution {
   const [name = '', first, second] = words;
   const command = name.toString().toUpperCase();
+  const databaseIn = (word: Buffer | string | undefined) => databaseMap.toCluster(Number(word));
   if (withoutKeys.has(command)) return { kind: 'ignore' };
-  if (command === 'SELECT') return { kind: 'select', database: Number(first) };
+  if (command === 'SELECT') return { kind: 'select', database: databaseIn(first) };
   if (command === 'FLUSHALL' || command === 'FLUSHDB') return { kind: 'flush' };
   const key = findDestination(command, words);
   if (key !== undefined) return { kind: 'transfer', changed: [{ database, key }] };
   if (first === undefined || words.length > commandWordsMax) return { kind: 'copy' };
   if (command === 'MOVE') {
-    const changed = [database, Number(second)].map((one) => ({ database: one, key: first }));
+    const changed = [database, databaseIn(second)].map((one) => ({ database: one, key: first }));
     return { kind: 'transfer', changed };
   }
   if (command === 'COPY' && second !== undefined) {
     const options = words.slice(3).map((word) => word.toString().toUpperCase());
     const at = options.lastIndexOf('DB');
-    const target = at < 0 ? database : Number(options[at + 1]);
+    const target = at < 0 ? database : databaseIn(options[at + 1]);
     return { kind: 'transfer', changed: [{ database: target, key: second }] };
   }
   if (command === 'XADD' || command === 'XTRIM') return planTrimming(words);

@@ -11,14 +11,15 @@ import { decodeKey, expiryOf, parsePage, type SourceKey } from './source-keys.ts
 
 /** Resolves when the cluster has all keys. Changes during the copy can be missing. */
 export async function scanServer(address: RedisAddress, options: FollowOptions): Promise<void> {
-  const { writer, report } = options;
+  const { writer, report, databaseMap } = options;
   await using source = await connectSource(address, options);
   const progress = report.addSource(source.name);
   progress.warning = 'it accepts no replicas, so writes during the copy can be missing';
   const keyspace = String(await source.call('INFO', 'keyspace'));
   for (const [, digits] of keyspace.matchAll(/^db(\d+):/gm)) {
-    const database = Number(digits);
-    await source.call('SELECT', database);
+    const sourceDatabase = Number(digits);
+    const database = databaseMap.toCluster(sourceDatabase);
+    await source.call('SELECT', sourceDatabase);
     let cursor = '0';
     do {
       options.signal.throwIfAborted();

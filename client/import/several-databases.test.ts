@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { DatabaseMap } from './database-map.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { ImportReport } from './import-report.ts';
 import { StreamWriter } from './stream-writer.ts';
@@ -28,6 +29,7 @@ async function applyBatches(...batches: readonly string[]) {
       },
     },
     report: new ImportReport(),
+    databaseMap: new DatabaseMap(),
     expiring: new ExpiringKeys(),
     replaces: false,
     valueBytesMax: 1024,

@@ -5,12 +5,14 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { RedisConnection } from '../redis/redis-connection.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
+import { DatabaseMap } from './database-map.ts';
 import { ImportReport } from './import-report.ts';
 import { findMasters, importMasters } from './import-server.ts';
 import { FakeSource } from './testing/fake-source.ts';
 
 const file = readFileSync(join(import.meta.dirname, 'testing', 'redis-6.2.rdb'));
 const { signal } = new AbortController();
+const common = { databaseMap: new DatabaseMap(), replaces: false, timeoutMs: 10_000 };
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 /** A string as a reply of DUMP: type, length, text, and a footer. */
 const dumpOf = (text: string): string =>
@@ -64,7 +66,7 @@ describe('an import of several masters', function () {
       evictions: { countNewEvictions: async () => 0 },
       connectAgain: () => RedisConnection.open(open(target), { timeoutMs: 10_000, signal }),
     } as unknown as ClusterWriter;
-    const options = { writer, report: new ImportReport(), replaces: false, timeoutMs: 10_000 };
+    const options = { ...common, writer, report: new ImportReport() };
     const cutOver = Promise.resolve();
     const masters = await findMasters(open(entry), { timeoutMs: 10_000, signal });
     const error = await importMasters(masters, { ...options, signal, cutOver }).then(
@@ -97,7 +99,7 @@ describe('an import of several masters', function () {
       evictions: { countNewEvictions: async () => 0 },
     } as unknown as ClusterWriter;
     await importMasters([{ host, port: Number(port) }], {
-      ...{ writer, report, replaces: false, timeoutMs: 10_000, signal },
+      ...{ ...common, writer, report, signal },
       // Nobody presses Enter.
       cutOver: new Promise(() => {}),
     });
@@ -173,7 +175,7 @@ describe('an import of several masters', function () {
           NODES: bulk(hasMoved && moved !== 'a slot' ? 'old myself 0-1 [1->-new]' : ''),
         })[word];
       await using source = await FakeSource.start({ file, commands: [['DEL', 'key']], answer });
-      const options = { report: new ImportReport(), replaces: false, timeoutMs: 10_000, signal };
+      const options = { ...common, report: new ImportReport(), signal };
       const writer = {
         ...{ write: async () => undefined, settle: async () => undefined },
         evictions: { countNewEvictions: async () => 0 },
@@ -206,7 +208,7 @@ describe('an import of several masters', function () {
         host: '127.0.0.1',
         port: Number(new URL(url).port),
       });
-      const options = { report: new ImportReport(), replaces: false, timeoutMs: 10_000, signal };
+      const options = { ...common, report: new ImportReport(), signal };
       const writer = {
         ...{ write: async () => undefined, settle: async () => undefined },
         evictions: { countNewEvictions: async () => 0 },

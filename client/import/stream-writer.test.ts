@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
+import { DatabaseMap } from './database-map.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { ImportReport, wrongDatabase } from './import-report.ts';
 import { StreamWriter, type StreamWriterOptions } from './stream-writer.ts';
@@ -39,6 +40,7 @@ describe('commands of a live source', () => {
         },
       },
       report: new ImportReport(),
+      databaseMap: new DatabaseMap(),
       ...{ expiring: new ExpiringKeys(), replaces: false, valueBytesMax: 1024, ...options },
     });
     for (const [offset, command] of commands) {

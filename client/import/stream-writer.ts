@@ -19,6 +19,7 @@ import { RdbError } from '../rdb-error.ts';
 import type { Words } from '../redis/command-buffer.ts';
 import type { OnReply, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
+import type { DatabaseMap } from './database-map.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
 import { groupByDatabase, groupCommands, type PlannedCommand } from './group-commands.ts';
 import { type ImportReport, wrongDatabase } from './import-report.ts';
@@ -41,6 +42,7 @@ export interface StreamWriterOptions {
   readonly cluster: Pick<RedisConnection, 'isFull' | 'room' | 'send' | 'settled'>;
   readonly source: Pick<RedisConnection, 'callWords'>;
   readonly report: ImportReport;
+  readonly databaseMap: DatabaseMap;
   /** It must already contain the keys of the first copy. */
   readonly expiring: ExpiringKeys;
   /** The cluster can have keys from before the import. */
@@ -65,7 +67,7 @@ export class StreamWriter {
   #retryAtMs = 0;
   #retries = true;
   /** The database of the source's next command, and that of the connection to the cluster. */
-  #database = 0;
+  #database: number;
   #selected = 0;
   #failure: RdbError | undefined;
   /** The cluster has all commands of the source up to this position. */
@@ -75,6 +77,7 @@ export class StreamWriter {
 
   constructor(options: StreamWriterOptions) {
     this.#options = options;
+    this.#database = options.databaseMap.toCluster(0);
   }
 
   /**
@@ -82,8 +85,8 @@ export class StreamWriter {
    * cluster or a connection has failed.
    */
   async apply(commands: readonly ReplicatedCommand[]): Promise<void> {
-    const { cluster } = this.#options;
-    const { planned, lastDatabase } = groupCommands(commands, this.#database);
+    const { cluster, databaseMap } = this.#options;
+    const { planned, lastDatabase } = groupCommands(commands, this.#database, databaseMap);
     this.#database = lastDatabase;
     const askedKeys = await this.#askForAllKeys(planned);
     for (const command of planned) {
@@ -296,9 +299,10 @@ export class StreamWriter {
   }
 
   async #copyKey(name: string): Promise<void> {
-    const { source, report, expiring } = this.#options;
+    const { source, report, expiring, databaseMap } = this.#options;
     const { database, key } = parseName(name);
-    const { parts, refused, offset } = await readKeyAndOffset(source, database, key);
+    const sourceDatabase = databaseMap.toSource(database);
+    const { parts, refused, offset } = await readKeyAndOffset(source, sourceDatabase, key);
     for (const part of parts) expiring.notePart(part);
     let reason = refused;
     if (database < databases) {
