@@ -435,4 +435,14 @@ export const invalidImports: readonly Row[] = [
     spec: { file: dump, cutOver: true },
     message: /cutOver needs a server/,
   },
+  {
+    why: 'with a negative offset of the databases',
+    spec: { server, databaseOffset: -1 },
+    message: /spec\.databaseOffset in body should be greater than or equal to 0/,
+  },
+  {
+    why: 'with an offset that leaves no database',
+    spec: { server, databaseOffset: 16 },
+    message: /spec\.databaseOffset in body should be less than or equal to 15/,
+  },
 ];

@@ -65,6 +65,17 @@ describe('invalid objects', () => {
     expect(stderr.replace(/\s+/g, ' ')).to.match(/the backup is made only once/);
   });
 
+  it('rejects another offset of the databases for an import', async () => {
+    const spec = { cluster: 'missing', server: { name: 'old', key: 'url' }, databaseOffset: 1 };
+    await apply({ ...backup('shifted'), kind: 'RDbImport', spec });
+    for (const databaseOffset of [2, null]) {
+      const patch = JSON.stringify({ spec: { databaseOffset } });
+      const words = ['patch', 'rdbimport', 'shifted', '-n', namespace, '--type=merge', '-p', patch];
+      const { stderr } = await tryKubectl(words);
+      expect(stderr.replace(/\s+/g, ' ')).to.match(/an import runs only once/);
+    }
+  });
+
   for (const { why, spec, message } of invalidChanges) {
     it(`rejects a change ${why}`, async () => {
       const patch = JSON.stringify({ spec });

@@ -32,7 +32,10 @@ export function buildImportJob(
   });
 }
 
-function programOf({ server, file, acceptMissing }: RDbImportSpec): Omit<JobProgram, 'image'> {
+function programOf(spec: RDbImportSpec): Omit<JobProgram, 'image'> {
+  const { server, file, databaseOffset, acceptMissing } = spec;
+  // Older images refuse this option, also with the value 0.
+  const offset = databaseOffset ? ['--database-offset', String(databaseOffset)] : [];
   if (file !== undefined) {
     const { claimName, path } = file;
     return {
@@ -40,6 +43,7 @@ function programOf({ server, file, acceptMissing }: RDbImportSpec): Omit<JobProg
         'rdb',
         'import',
         `${fileDirectory}/${path}`,
+        ...offset,
         ...(acceptMissing ? ['--accept-missing'] : []),
       ],
       environment: [],
@@ -51,7 +55,7 @@ function programOf({ server, file, acceptMissing }: RDbImportSpec): Omit<JobProg
   const fieldRef = { fieldPath: `metadata.annotations['${annotations.cutOver}']` };
   return {
     // The URL can contain a password. An argument would show it to everybody on the host.
-    args: ['rdb', 'import'],
+    args: ['rdb', 'import', ...offset],
     environment: [
       { name: 'RDB_IMPORT_URL', valueFrom: { secretKeyRef: { name: '', key: '', ...server } } },
       { name: 'RDB_IMPORT_CUT_OVER_FILE', value: `${orderDirectory}/cut-over` },

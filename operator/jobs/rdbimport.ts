@@ -21,6 +21,8 @@ export interface RDbImportSpec {
   /** The entry contains the URL of the server, with its password. */
   readonly server?: SecretEntry;
   readonly file?: { readonly claimName: string; readonly path: string };
+  /** Database d of the source becomes d + databaseOffset. */
+  readonly databaseOffset?: number;
   readonly cutOver: boolean;
   readonly acceptMissing?: boolean;
 }
@@ -47,6 +49,7 @@ export const importSpecFields = {
   cluster: true,
   server: secretEntryFields,
   file: { claimName: true, path: true } satisfies Fields<NonNullable<RDbImportSpec['file']>>,
+  databaseOffset: true,
   cutOver: true,
   acceptMissing: true,
 } as const satisfies Fields<RDbImportSpec>;

@@ -90,6 +90,24 @@ describe('imports', () => {
     expect(spec?.template.spec?.containers[0]?.args).to.include('--accept-missing');
   });
 
+  for (const [kind, source, args] of [
+    ['servers', { server }, ['rdb', 'import']],
+    ['files', { file: { claimName: 'dumps', path: 'a.rdb' } }, ['rdb', 'import', '/import/a.rdb']],
+  ] as const) {
+    for (const [databaseOffset, option] of [
+      [2, ['--database-offset', '2']],
+      [0, []],
+    ] as const) {
+      it(`of ${kind} get ${option.join(' ') || 'no option'} for the offset ${databaseOffset}`, async () => {
+        world.create();
+        world.createImport({ ...source, databaseOffset });
+        await world.settle();
+        const { spec } = world.get(Job, 'takeover-import') as unknown as V1Job;
+        expect(spec?.template.spec?.containers[0]?.args).to.deep.equal([...args, ...option]);
+      });
+    }
+  }
+
   it('do not keep the cluster from reporting its status if theirs is refused', async () => {
     world.api.setFault(({ resource, subresource }) =>
       resource === RDbImport && subresource === 'status' ? { code: 403 } : undefined,

@@ -71,7 +71,9 @@ spec:
                   message: cutOver needs a server, because a file has no later changes; leave it out
                 - rule: >-
                     self.cluster == oldSelf.cluster && has(self.server) == has(oldSelf.server) &&
-                    (has(self.server) ? self.server == oldSelf.server : self.file == oldSelf.file)
+                    (has(self.server) ? self.server == oldSelf.server : self.file == oldSelf.file) &&
+                    (has(self.databaseOffset) ? self.databaseOffset : 0) ==
+                    (has(oldSelf.databaseOffset) ? oldSelf.databaseOffset : 0)
                   message: an import runs only once, so only cutOver and acceptMissing can change; create another RDbImport
                 - rule: self.cutOver || !oldSelf.cutOver
                   message: the order to take over can't be taken back; delete the RDbImport to end it
@@ -123,6 +125,15 @@ spec:
                           message: >-
                             a path is relative to the volume, such as data/dump.rdb: names of A-Z, a-z, 0-9, _, . and
                             -, and none begins with a dot
+                databaseOffset:
+                  description: >-
+                    This number is added to the number of each database of the source. Set 1 if your applications use
+                    database 0 there, and need `/1` in the cluster. Keys that would get a database above 15 are missing.
+                    Without it, the numbers stay. It can't change.
+                  type: integer
+                  format: int32
+                  minimum: 0
+                  maximum: 15
                 cutOver:
                   description: >-
                     The cluster takes over as soon as it has all changes. The server then accepts no writes for ten
