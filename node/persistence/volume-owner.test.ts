@@ -23,7 +23,9 @@ async function refusalAfter(change: (text: string) => string): Promise<string> {
 describe('the owner of a volume', () => {
   it('must be this node of this cluster', async () => {
     const refusal = await refusalAfter((text) => text.replace(/(?<=Check":")\w+/, 'other'));
-    expect(refusal).to.match(/its hashSeedCheck is other, not \w{16}. Choose another folder/);
+    expect(refusal).to.match(
+      /its hashSeedCheck is other, not \w{16}. Choose another folder, or restore/,
+    );
     expect(refusal).not.to.contain(owner.hashSeed);
     const ofNeighbour = await refusalAfter((text) => text.replace('demo-0', 'demo-1'));
     expect(ofNeighbour).to.contain('its node is demo-1, not demo-0');

@@ -78,8 +78,12 @@ function requireOwner(
   }
   for (const [name, value] of Object.entries(identifyOwner(owner))) {
     if (found[name] === value) continue;
+    const recovery =
+      name === 'hashSeedCheck'
+        ? ', or restore its seed (docs/persistence.md#if-the-secret-of-the-volumes-is-lost)'
+        : '';
     throw new VolumeError(
-      `${folder} belongs to another cluster or node: its ${name} is ${found[name]}, not ${value}. Choose another folder`,
+      `${folder} belongs to another cluster or node: its ${name} is ${found[name]}, not ${value}. Choose another folder${recovery}`,
     );
   }
 }
