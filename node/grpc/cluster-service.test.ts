@@ -226,6 +226,21 @@ describe('Cluster over gRPC', () => {
     expect(harness.moves).to.deep.equal([{ shard: 1, from: 'test-0', to: 'test-1' }]);
   });
 
+  it('reports no success if another node wins the leadership during a hand-over', async () => {
+    harness.setTopology(makeTopology(4, ['test-0']));
+    const { cluster } = harness;
+    const answer = callUnary(cluster, cluster.transferLeadership, { shard: 1, to: 'test-1' });
+    await harness.handOverRequested();
+    for (const [epoch, leader] of [
+      [2, 'test-2'],
+      [3, 'test-1'],
+    ] as const) {
+      const after = makeTopology(4, [leader], epoch);
+      harness.setTopology({ ...after, shards: after.shards.map((one) => ({ ...one, epoch })) });
+    }
+    expect(await answer).to.deep.equal({ epoch: 3n });
+  });
+
   it('explains why the leader stays', async () => {
     harness.setTopology(makeTopology(4, ['test-0']));
     const { cluster, refusal } = harness;

@@ -94,7 +94,7 @@ async function streamTopology(
 }
 
 /**
- * Answers when the topology shows the new leader. Throws CallError if this node stays the leader.
+ * Answers when the topology shows the new leader. Throws CallError if that node doesn't lead in time.
  */
 async function transferLeadership(
   context: GrpcContext,
@@ -113,7 +113,8 @@ async function transferLeadership(
   const done = Promise.withResolvers<number>();
   const unsubscribe = topology.subscribe(() => {
     const now = shardOf(context, shard);
-    if (now !== undefined && now.epoch > before.epoch) done.resolve(now.epoch);
+    // A failover can give the shard to a third node.
+    if (now?.leader === to && now.epoch > before.epoch) done.resolve(now.epoch);
   });
   const timer = setTimeout(() => {
     const message = `shard ${shard} is not led by ${to} after ${Math.round(forMs)} ms: is it in sync?`;
