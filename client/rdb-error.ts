@@ -100,6 +100,10 @@ export function errorFromCall(
   if (error.code === status.RESOURCE_EXHAUSTED && error.details.includes('larger than')) {
     return new RdbError('TOO_LARGE', error.details, details);
   }
+  // It also sends nothing if a field has a wrong type or range.
+  if (error.code === status.INTERNAL && error.details.startsWith('Request message serialization')) {
+    return new RdbError('INVALID', error.details, details);
+  }
   // grpc-js reports most resets as INTERNAL, although no node has sent that status.
   const isReset = error.code === status.INTERNAL && error.details.startsWith('Received RST_STREAM');
   switch (isReset ? status.UNAVAILABLE : error.code) {

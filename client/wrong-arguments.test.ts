@@ -35,6 +35,20 @@ describe('an argument of a wrong type', () => {
   }
 });
 
+describe('a number that no request can contain', () => {
+  const numberCalls: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
+    pageSize: (client) => client.scan({ pageSize: -1 }).next(),
+    shard: (client) => client.moveReplica({ shard: 0.5, to: 'other' }),
+  };
+  for (const [name, call] of Object.entries(numberCalls)) {
+    it(`is rejected as ${name}`, async () => {
+      await using cluster = await startFakeCluster({ shards: 1 });
+      await using client = await connect({ addresses: [cluster.nodes[0]?.address ?? ''] });
+      expect(await call(client).catch((error: unknown) => error)).to.include({ reason: 'INVALID' });
+    });
+  }
+});
+
 describe('a call in the style of a Redis client', () => {
   const redisCalls: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
     'words as options': (client) => client.set('k', 'new', 'NX' as never),
