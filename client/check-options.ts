@@ -10,6 +10,8 @@ const call = ['timeoutMs', 'signal'];
 const expiry = ['expireAfterMs', 'expireAtMs'];
 
 const optionNames = {
+  connect: ['addresses', 'user', 'password', 'tls', 'connectTimeoutMs', ...call],
+  tls: ['ca', 'certificate', 'key', 'alternativeName'],
   call,
   read: ['consistency', ...call],
   set: [...expiry, 'keepExpiry', 'condition', 'ifVersion', ...call],

@@ -16,7 +16,7 @@ import {
   type TouchResult,
 } from './client-operations.ts';
 import type { Topology } from './client-topology.ts';
-import type { Bytes, Value } from './client-values.ts';
+import { type Bytes, type Value, wrongType } from './client-values.ts';
 import { type EarlierOperations, KeyOrder } from './key-order.ts';
 import { type ScanEntry, type ScanOptions, scanKeys } from './key-scan.ts';
 import { connectTimeoutMsDefault, timeoutMsDefault } from './limits.ts';
@@ -79,10 +79,15 @@ export type NodeStats = StatsResponse;
  * Connects to a cluster. Requests the topology from the addresses and follows its changes.
  *
  * @throws RdbError UNAVAILABLE if no address answers in time; the message has the failure of each
- *   address. INVALID if an address or a time is invalid. UNAUTHENTICATED if the password is missing or
+ *   address. INVALID if an option is unknown or invalid. UNAUTHENTICATED if the password is missing or
  *   wrong.
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
+  checkOptions('connect', options);
+  if (options.tls !== undefined) checkOptions('tls', options.tls);
+  if (!Array.isArray(options.addresses)) {
+    throw wrongType('addresses must be an array', options.addresses);
+  }
   const targets = options.addresses.map((text) => {
     const target = parseTarget(text);
     if (target !== undefined) return target;

@@ -71,3 +71,22 @@ describe('a call in the style of a Redis client', () => {
     });
   }
 });
+
+describe('a wrong option of connect', () => {
+  const wrongOptions = [
+    [{ db: 1 }, 'there is no option db'],
+    [{ username: 'shop' }, 'there is no option username'],
+    [{ ssl: true }, 'there is no option ssl'],
+    [{ tls: false }, 'options must be an object'],
+    [{ tls: { cert: 'text' } }, 'there is no option cert'],
+    [{ addresses: 'localhost:7379' }, 'addresses must be an array'],
+  ] as const;
+  for (const [wrong, text] of wrongOptions) {
+    it(`is rejected: ${JSON.stringify(wrong)}`, async () => {
+      await using cluster = await startFakeCluster({ shards: 1 });
+      const options = { addresses: [cluster.nodes[0]?.address], ...wrong };
+      const failure = await connect(options as never).then((client) => client.close(), String);
+      expect(failure).to.contain(`INVALID: ${text}`);
+    });
+  }
+});
