@@ -72,13 +72,16 @@ export const importData: ClusterCommand = {
     } catch (error) {
       showProblems(run);
       if (report.hasBegun) output.error('The import can already have changed keys of the cluster.');
+      warnOfFlush(context, [String(error)]);
       throw error;
     } finally {
       clearInterval(progress);
       await server?.[Symbol.asyncDispose]();
     }
     showReport(run, Date.now() - startedMs);
-    const { needsAcceptance, sources } = report;
+    const { needsAcceptance, problems, sources } = report;
+    const reasons = problems.map(({ reason }) => reason);
+    warnOfFlush(context, reasons);
     const takesOver = args.flag('cut-over') || Boolean(importFrom.cutOverFile);
     const lacksWrites = takesOver && sources.some(({ warning }) => warning);
     if (needsAcceptance || lacksWrites) return exitCodes.failed;
@@ -196,6 +199,14 @@ function warnOfSentinels(output: Output, sources: ImportReport['sources']): void
         `send each of them SENTINEL SET <master> down-after-milliseconds ${2 * pauseMs}`,
     );
   }
+}
+
+/** Many failures advise --flush, but the user of --replace has other keys that must stay. */
+function warnOfFlush({ args, output }: CommandContext, texts: readonly string[]): void {
+  if (!args.flag('replace') || !texts.some((text) => text.includes('with --flush'))) return;
+  output.error(
+    'Warning: --flush would delete the keys of all databases. To keep other keys, delete only the imported ones, and use --replace again.',
+  );
 }
 
 function showProgress(run: Import): void {

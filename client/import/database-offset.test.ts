@@ -107,6 +107,18 @@ describe('rdb import with --database-offset', function () {
     expect([code, out]).to.deep.equal([exitCodes.failed, '3 keys imported\n']);
   });
 
+  it('warns that the advised --flush would delete the keys that --replace keeps', async () => {
+    const warning = '--flush would delete the keys of all databases';
+    const failing = { changes: 'EVAL script 0', last: {} };
+    const flushed = await importServer(failing);
+    expect(flushed.err).to.contain('again with --flush').and.not.contain(warning);
+    const live = await importServer(failing, ['--replace']);
+    expect(live.err).to.contain('again with --flush').and.contain(warning);
+    const appendOnly = [fileOf({}), Buffer.from('*1\r\n$4\r\nPING\r\n')];
+    const file = await target.rdb(['import', '-', '--replace', ...offset], appendOnly);
+    expect(file.err).to.contain('with --flush').and.contain(warning);
+  });
+
   it('prints what docs/migration.md shows', async () => {
     const page = readFileSync(join(import.meta.dirname, '../../docs/migration.md'), 'utf8');
     const [, option = '', shown] = /\$ rdb import dump.rdb (--.*)\n([\s\S]*?)```/.exec(page) ?? [];
