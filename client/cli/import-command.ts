@@ -14,7 +14,7 @@ import { parseName } from '../import/key-names.ts';
 import { databases, pauseMs, progressMs, shownKeyBytes, shownKeysMax } from '../import/limits.ts';
 import { hasFurtherData, laterWrites, versionOf } from '../import/rdb-file.ts';
 import { readOrders, serveProgress, summarizeProgress } from '../import/serve-progress.ts';
-import { isSourceAddress, parseSourceAddress } from '../import/source-address.ts';
+import { isSourceAddress, namesDatabase, parseSourceAddress } from '../import/source-address.ts';
 import type { TlsOptions } from '../login.ts';
 import type { Client } from '../rdb-client.ts';
 import { RdbError } from '../rdb-error.ts';
@@ -124,6 +124,9 @@ async function importLive(
   const address = parseSourceAddress(url, await readCertificates(importFrom));
   if (address === undefined) {
     throw new UsageError(urlForm);
+  }
+  if (namesDatabase(url)) {
+    throw new UsageError('an import copies all databases: remove the number at the end of the URL');
   }
   const masters = await findMasters(address, { timeoutMs, signal });
   await using writer = await openWriter(client, context, report);

@@ -119,6 +119,12 @@ describe('rdb import with --database-offset', function () {
     expect(file.err).to.contain('with --flush').and.contain(warning);
   });
 
+  it('refuses a URL with a database, which neither selects nor shifts one', async () => {
+    const { code, err } = await target.rdb(['import', 'redis://127.0.0.1:1/2']);
+    expect(err).to.contain('an import copies all databases');
+    expect(code).to.equal(exitCodes.usage);
+  });
+
   it('prints what docs/migration.md shows', async () => {
     const page = readFileSync(join(import.meta.dirname, '../../docs/migration.md'), 'utf8');
     const [, option = '', shown] = /\$ rdb import dump.rdb (--.*)\n([\s\S]*?)```/.exec(page) ?? [];

@@ -8,6 +8,10 @@ const portDefault = 6379;
 /** Also true without the slashes. As the name of a file, a mistyped URL would show its password in errors. */
 export const isSourceAddress = (text: string): boolean => /^(redis|valkey)s?:/i.test(text);
 
+/** True for an address of an application that uses one database. The usual `/0` doesn't count, because it is the default. */
+export const namesDatabase = (text: string): boolean =>
+  !/^\/?0?$/.test(URL.parse(text)?.pathname ?? '');
+
 /**
  * Parses `redis://user:password@host:port`; undefined if it has another form. `rediss://` means TLS,
  * with the certificates in `tls`.
