@@ -59,6 +59,7 @@ export interface EngineExports {
   ): number;
   runDecoded(thread: number, start: number, end: number, index: number): number;
   beginReport(thread: number): void;
+  readOwnWrites(thread: number): void;
   scan(
     thread: number,
     shard: number,

@@ -25,7 +25,7 @@ import type { CellRange, Serving } from './shard-functions.ts';
 import { type ScanOptions, type ScanResult, ShardScanner } from './shard-scanner.ts';
 import { ShardWaits } from './shard-waits.ts';
 import type { MemoryKind } from './statistics-functions.ts';
-import type { Operation, OperationResult } from './typed-operations.ts';
+import type { Operation, OperationOptions, OperationResult } from './typed-operations.ts';
 import {
   type Arena,
   type CutInstalled,
@@ -217,9 +217,9 @@ export class WasmEngine implements Engine {
     operations: readonly Operation[],
     nowMs: number,
     monotonicMs: number,
-    valueBytesMax?: number,
+    options?: OperationOptions,
   ): OperationResult[] {
-    return this.#operations.run(operations, nowMs, monotonicMs, valueBytesMax);
+    return this.#operations.run(operations, nowMs, monotonicMs, options);
   }
 
   encodedBatch(

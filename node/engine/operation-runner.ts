@@ -6,7 +6,7 @@ import { engineLimits } from './limits.ts';
 import { operationBytes, readResult, writeOperation } from './operation-codec.ts';
 import type { Result } from './result.ts';
 import type { ShardWaits } from './shard-waits.ts';
-import type { Operation, OperationResult } from './typed-operations.ts';
+import type { Operation, OperationOptions, OperationResult } from './typed-operations.ts';
 import { type ArenaOptions, ParkReason } from './types.ts';
 
 interface Context {
@@ -49,12 +49,13 @@ export class OperationRunner {
     operations: readonly Operation[],
     nowMs: number,
     monotonicMs: number,
-    valueBytesMax = Number.POSITIVE_INFINITY,
+    { valueBytesMax = Number.POSITIVE_INFINITY, readsOwnWrites = false }: OperationOptions = {},
   ): OperationResult[] {
     const results: OperationResult[] = [];
     this.#valueBytesMax = valueBytesMax;
     this.#valueBytes = 0;
     this.#exports.beginReport(this.#thread);
+    if (readsOwnWrites) this.#exports.readOwnWrites(this.#thread);
     let done = 0;
     while (done < operations.length) {
       const first = operations[done];

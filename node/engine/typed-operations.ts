@@ -19,6 +19,14 @@ export type Operation =
   /** Sets the expiry (absolute milliseconds), removes it (null) or reads it (undefined). */
   | { readonly kind: 'touch'; readonly key: Uint8Array; readonly expireAtMs?: number | null };
 
+/** What the engine must know about the earlier operations of the same request. */
+export interface OperationOptions {
+  /** The first value is always included in the results. Others are included while all together have at most so many bytes. */
+  readonly valueBytesMax?: number;
+  /** Earlier writes can be uncommitted, and reads must see them. Such reads park while the shard's batch is in flight. */
+  readonly readsOwnWrites?: boolean;
+}
+
 export type OperationStatus =
   | 'ok'
   | 'not-found'

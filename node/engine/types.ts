@@ -22,7 +22,7 @@ import type { ScriptCalls, ScriptHost } from './script-calls.ts';
 import type { ShardFunctions } from './shard-functions.ts';
 import type { ScanOptions, ScanResult } from './shard-scanner.ts';
 import type { StatisticsFunctions } from './statistics-functions.ts';
-import type { Operation, OperationResult } from './typed-operations.ts';
+import type { Operation, OperationOptions, OperationResult } from './typed-operations.ts';
 import type { WaitingWork } from './waiting-work.ts';
 
 /** Why `execute` returned. */
@@ -210,20 +210,19 @@ export interface Engine
   unpin(address: number): void;
 
   /**
-   * Runs typed operations in order, for gRPC. When the call returns, all their writes are
-   * committed.
+   * Runs typed operations in order, for gRPC. As with `execute`, writes to replicated shards are
+   * only gathered. Reads see the earlier writes of the same call.
    *
    * If an operation must wait, it has the status `park`, and the caller runs it again later. All
    * operations behind it also return `park` and aren't executed, so that none overtakes it.
    *
-   * Values in results are copies. The first value is always included. Others are included while all
-   * together have at most `valueBytesMax` bytes.
+   * Values in results are copies.
    */
   batch(
     operations: readonly Operation[],
     nowMs: number,
     monotonicMs: number,
-    valueBytesMax?: number,
+    options?: OperationOptions,
   ): OperationResult[];
   /**
    * Runs an encoded `rdb.v1.BatchRequest`, as `batch` does. It ends early at an operation that fails, waits or has a long

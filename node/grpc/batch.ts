@@ -61,22 +61,28 @@ interface Executed {
   readonly why: OperationResult | undefined;
 }
 
-/**
- * Returns one result for each operation, or an error if the batch as a whole is refused. `answerBytes`: the length of the
- * values that the answer already has.
- */
+/** The operations at the start of a batch that the engine has executed without `runBatch`. */
+export interface EarlierPart {
+  /** Length of the values in their results. */
+  readonly valueBytes: number;
+  readonly isUncommitted: boolean;
+}
+
+const noEarlierPart: EarlierPart = { valueBytes: 0, isUncommitted: false };
+
+/** Returns one result for each operation, or an error if the batch as a whole is refused. */
 export async function runBatch(
   context: GrpcContext,
   batch: BatchRequest,
   patience: WaitLimit & { readonly user: User },
-  answerBytes = 0,
+  earlier = noEarlierPart,
 ): Promise<WireResult[] | OperationError> {
   const refused = checkBatch(batch);
   if (refused !== undefined) return refused;
   const { time } = context;
   // Many calls of some megabytes each can arrive in one turn of the event loop.
   if (time.isOver) await time.nextTurn();
-  const run = new BatchRun(context, batch, patience.user, answerBytes);
+  const run = new BatchRun(context, batch, patience.user, earlier);
   try {
     await completeBatch(run, batch, { context, patience });
   } finally {
@@ -133,15 +139,17 @@ class BatchRun {
   readonly #generations = new Map<number, number>();
   /** Indexes of writes that wait for the outcome of an earlier attempt. */
   readonly #awaitingOutcome = new Set<number>();
+  readonly #followsUncommitted: boolean;
   #answerBytes: number;
   /** Bytes of the values that were copied into the results. */
   readBytes = 0;
 
-  constructor(context: GrpcContext, batch: BatchRequest, user: User, answerBytes: number) {
+  constructor(context: GrpcContext, batch: BatchRequest, user: User, earlier: EarlierPart) {
     const { keyBytesMax, valueBytesMax } = context.engine.arena.options;
     const options = { nowMs: context.clock.nowMs(), keyBytesMax, valueBytesMax, user };
     this.#context = context;
-    this.#answerBytes = answerBytes;
+    this.#answerBytes = earlier.valueBytes;
+    this.#followsUncommitted = earlier.isUncommitted;
     this.#retries = new Retries(context);
     this.results = new Array<WireResult>(batch.operations.length);
     batch.operations.forEach(({ request }, index) => {
@@ -234,7 +242,10 @@ class BatchRun {
       runnable.map(({ ready }) => ready.operation),
       clock.nowMs(),
       clock.monotonicMs(),
-      answerBytesMax - this.#answerBytes,
+      {
+        valueBytesMax: answerBytesMax - this.#answerBytes,
+        readsOwnWrites: this.#followsUncommitted || this.#commits.pending,
+      },
     );
     const uncommitted = batches.promises();
     const parkedAt = results.findIndex(({ status }) => status === 'park');

@@ -88,7 +88,10 @@ class Node {
         isOver: isBusy,
         nextTurn: async () => {
           this.turns++;
+          await new Promise(setImmediate);
         },
+        runWoken: (_sinceMs, task) => task(),
+        runLater: (task) => void setImmediate(task),
       } as GrpcContext['time'],
       topology: { current: () => undefined, subscribe: () => () => undefined },
       memory: {
@@ -116,6 +119,26 @@ class Node {
     } catch (error) {
       return String(error);
     }
+  }
+
+  /** As `answer`, but all shards are replicated. Each of their batches is in flight for one turn of the event loop. */
+  async answerReplicated(request: Uint8Array): ReturnType<Node['answer']> {
+    const { engine, batches } = this;
+    const shards = Array.from({ length: shardCount }, (_, shard) => shard);
+    for (const shard of shards) engine.setReplicated(shard, true);
+    let isAnswered = false;
+    const answer = this.answer(request, 60_000).finally(() => (isAnswered = true));
+    while (!isAnswered) {
+      await new Promise(setImmediate);
+      const sealed = shards.filter((shard) => typeof engine.seal(shard) === 'object');
+      await new Promise(setImmediate);
+      for (const shard of sealed) {
+        const batch = engine.batchNumber(shard);
+        engine.commit(shard);
+        batches.resolve(shard, batch, 'committed');
+      }
+    }
+    return await answer;
   }
 }
 
@@ -164,6 +187,27 @@ describe('encoded batches', () => {
     const begun = node.runs.filter((run) => run !== undefined && run.consumed > 0);
     expect(begun.length).to.be.greaterThan(0);
   });
+
+  for (const decodesInEngine of [true, false]) {
+    for (const isBusy of [false, true]) {
+      const where = `in ${decodesInEngine ? 'the engine' : 'JavaScript'}${isBusy ? ' of a busy node' : ''}`;
+      it(`read their own uncommitted writes, if they are decoded ${where}`, async () => {
+        const replicated = new Node({ decodesInEngine, isBusy });
+        const expectSame = async (operations: Operation[]): Promise<void> => {
+          const request = encode(operations);
+          const expected = await other.answer(request);
+          expect(await replicated.answerReplicated(request)).to.deep.equal(expected);
+        };
+        // Each of these needs several calls of the engine.
+        await expectSame([setOf('a', 'y'.repeat(100_000)), getOf('a')]);
+        await expectSame([setOf('b', 'new'), ...Array.from({ length: 40 }, () => getOf('b'))]);
+        await expectSame([...Array.from({ length: 8 }, () => appendTo('c')), getOf('c')]);
+        await fc.assert(fc.asyncProperty(fc.array(anyOperation, { maxLength: 40 }), expectSame), {
+          numRuns: randomRuns(400),
+        });
+      });
+    }
+  }
 
   it('get the same answers if they are damaged', async () => {
     const damages = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });

@@ -11,7 +11,7 @@ import {
 import type { User } from '../access/user.ts';
 import type { EncodedRun } from '../engine/encoded-batches.ts';
 import type { Outcome } from '../replication/batches.ts';
-import { runBatch, type WaitLimit } from './batch.ts';
+import { type EarlierPart, runBatch, type WaitLimit } from './batch.ts';
 import { decodeRequest } from './bounded-reader.ts';
 import { CallError } from './calls.ts';
 import { writtenBytesOf } from './encode-message.ts';
@@ -40,10 +40,11 @@ export async function runEncodedBatch(
   try {
     // The engine has decoded the rest, too. So it is valid and short.
     const left = request.subarray(consumed);
+    const earlier = { valueBytes, isUncommitted: outcomes !== undefined };
     const rest =
       left.length === 0
         ? undefined
-        : ((await runDecoded(context, left, patience, valueBytes)) ??
+        : ((await runDecoded(context, left, patience, earlier)) ??
           (await refuseOperations(context, left)));
     if (rest !== undefined && !(rest instanceof Uint8Array)) {
       throw new Error(`the rest of a batch was refused: ${rest.message}`);
@@ -93,14 +94,14 @@ function runDecoded(
   context: GrpcContext,
   request: Uint8Array,
   patience: Patience,
-  answerBytes = 0,
+  earlier?: EarlierPart,
 ): Promise<Uint8Array | OperationError | undefined> {
   return context.decoded.runWithRoom(request, patience, async () => {
     const batch = decodeBatch(request);
     if (!('operations' in batch)) return batch;
     const release = context.decoded.countOperations(batch.operations.length);
     try {
-      const results = await runBatch(context, batch, patience, answerBytes);
+      const results = await runBatch(context, batch, patience, earlier);
       return Array.isArray(results) ? encodeAnswer(results) : results;
     } finally {
       release();

@@ -24,6 +24,10 @@ export function beginReport(id: u32): void {
   thread.hasFinalWrites = 0;
   thread.readsOwnWrites = 0;
 }
+/** Lets the calls of this report see uncommitted writes, as if it had begun with one. */
+export function readOwnWrites(id: u32): void {
+  threadAt(id).readsOwnWrites = 1;
+}
 export function gatheredCount(id: u32): u32 {
   return threadAt(id).gathered;
 }
