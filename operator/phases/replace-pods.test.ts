@@ -55,6 +55,7 @@ describe('replacing nodes with one copy of each shard, which fits on no other no
     expect(world.condition('Ready')?.message).to.contain(
       `${annotations.acceptDataLoss}=${wantedHash()}`,
     );
+    expect(world.condition('Progressing')?.message).to.contain('To keep the data, add nodes');
     expect(images()).to.deep.equal(Array.from({ length: 3 }, () => 'rdb.dev/r-db:test'));
     world.editSpec({ image: 'rdb.dev/r-db:test' });
     await world.settle();

@@ -184,10 +184,10 @@ export function acceptanceText(context: Context): string {
   const why =
     findings.replacement.kind === 'ask' && findings.replacement.why === 'EarlierNodes'
       ? 'nodes of version 0.1 can not send their data to newer ones: copy it into another cluster first'
-      : `with one copy of each shard, a replaced node loses its data${stuckText(context)}`;
+      : `with one copy of each shard, a replaced node loses its data${stuckText(context)}. To keep the data, add nodes`;
   return (
     `${namesText(outdated)} must be replaced because the spec has changed, and ${why}. ` +
-    `To continue: ${acceptCommand(context, findings.template?.hash ?? '')}`
+    `To continue with the loss: ${acceptCommand(context, findings.template?.hash ?? '')}`
   );
 }
 
