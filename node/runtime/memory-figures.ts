@@ -2,7 +2,9 @@
  * The present memory use of each part of the node, for the metrics and INFO.
  * `node/server/memory-budget.ts` has the bounds of these parts.
  */
+import { getHeapStatistics } from 'node:v8';
 import type { Engine } from '../engine/types.ts';
+import { measureResidentBytes } from './process-memory.ts';
 import type { ProcessStatistics } from './statistics.ts';
 
 export interface MemoryFigures {
@@ -24,10 +26,9 @@ export interface MemoryFigures {
  * it.
  */
 export function memoryFigures(statistics: ProcessStatistics): MemoryFigures {
-  const { rss, heapUsed } = process.memoryUsage();
   return {
-    resident: rss,
-    heap: heapUsed,
+    resident: measureResidentBytes(),
+    heap: getHeapStatistics().used_heap_size,
     input: statistics.sum('heldLocalBytes'),
     unsent: statistics.sum('unsentBytes') + statistics.sum('forwardedReplyBytes'),
     calls: statistics.sum('callBytes'),

@@ -10,18 +10,24 @@ export interface ProcessMemory {
   collectGarbage(): void;
 }
 
+let residentBytes = 0;
+
+/** Returns the resident bytes of all threads. Unlike `process.memoryUsage`, it never throws. */
+export function measureResidentBytes(): number {
+  try {
+    residentBytes = process.memoryUsage.rss();
+  } catch {
+    // Linux needs a free file descriptor for this. Without one, the last value must suffice.
+  }
+  return residentBytes;
+}
+
 export function observeProcessMemory(limitBytes: number): ProcessMemory {
-  let residentBytes = 0;
   let largestHeapBytes = 0;
   return {
     freeBytes: () => {
       largestHeapBytes = Math.max(largestHeapBytes, getHeapStatistics().used_heap_size);
-      try {
-        residentBytes = process.memoryUsage.rss();
-      } catch {
-        // Linux needs a free file descriptor for this. Without one, the last value must suffice.
-      }
-      return limitBytes - residentBytes;
+      return limitBytes - measureResidentBytes();
     },
     collectGarbage: () => {
       collectGarbage();
