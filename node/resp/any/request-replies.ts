@@ -2,6 +2,7 @@
  * Collects the replies of one request (request-execution.ts), and converts them to and from records of
  * the session table. Each `end` is a byte offset in the commands of the request.
  */
+import { copyChunks } from '../../sockets/compact-chunks.ts';
 import { dropLastReply } from './too-long-replies.ts';
 
 const lineEnd = Buffer.from('\r\n');
@@ -41,7 +42,8 @@ export class RequestReplies {
   encodeRecord(end: number): Uint8Array {
     const covered = Buffer.alloc(coveredBytes);
     covered.writeUInt32LE(end - this.#unrecordedAt);
-    return Buffer.concat([covered, ...this.#replies.slice(this.#unrecordedReply)]);
+    // A session table can keep it for hours. A buffer from the pool would keep 64 KiB alive.
+    return copyChunks([covered, ...this.#replies.slice(this.#unrecordedReply)]);
   }
 
   markRecorded(end: number): void {
