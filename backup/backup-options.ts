@@ -68,6 +68,10 @@ function openStore(store: string, environment: NodeJS.ProcessEnv): BackupStore {
   if (!store.startsWith('s3:')) return new FolderStore(store);
   const [, bucket, prefix = ''] = /^s3:\/\/([^/]+)(?:\/(.*?))?\/*$/.exec(store) ?? [];
   if (bucket === undefined) throw new BackupError(`"${store}" must be s3://BUCKET/FOLDER`);
+  // The URL of an object would lose these names, but the prefix of a list would keep them.
+  if (prefix.split('/').some((name) => name === '.' || name === '..')) {
+    throw new BackupError(`"${store}" must name its folder without . and ..`);
+  }
   // The values of a Secret often end with a line break.
   const readVariable = (name: string) => environment[name]?.trim() || undefined;
   const accessKeyId = readVariable('AWS_ACCESS_KEY_ID');

@@ -67,6 +67,15 @@ describe('the S3 store', function () {
     expect(error).to.contain('must not contain a login').and.not.contain('hidden');
   });
 
+  it('refuses the folders . and .., in which no list would find a backup', async () => {
+    const environment = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key' };
+    const open = (folder: string) => readArguments(['list', `s3://backups/${folder}`], environment);
+    for (const folder of ['.', './demo', '../other', 'of/../demo', 'demo/./']) {
+      expect(await open(folder).catch(String), folder).to.contain('without . and ..');
+    }
+    expect((await open('.of/demo..'))?.store.name).to.equal('s3://backups/.of/demo..');
+  });
+
   for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SESSION_TOKEN']) {
     it(`refuses a line break inside ${name}, without quoting it`, async () => {
       const error = await readArguments(['list', 's3://backups/empty'], {
