@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { BackupStore } from './backup-store.ts';
-import { type Manifest, newestBackup, readManifest, writeManifest } from './manifest.ts';
+import { isMadeBy, type Manifest, newestBackup, readManifest, writeManifest } from './manifest.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 
 describe('a manifest', () => {
@@ -22,6 +22,22 @@ describe('a manifest', () => {
     expect(await readWith([low, high])).to.have.property('shards');
     for (const shards of [undefined, [], [null], [low], [high], [low, { ...high, file: 1 }]]) {
       expect(await readWith(shards), JSON.stringify(shards)).to.match(/its manifest is damaged/);
+    }
+  });
+
+  it('is refused with a reason, whatever JSON it contains', async () => {
+    const store = new MemoryStore();
+    const place = { backup: 'demo', key: Buffer.alloc(32), clusterId: 'one' };
+    const read = (content: unknown): Promise<unknown> => {
+      store.objects.set('demo/manifest.json', Buffer.from(JSON.stringify(content)));
+      return readManifest(store, place).catch(String);
+    };
+    for (const content of [null, 7, 'text']) {
+      expect(await read(content)).to.match(/its manifest is damaged/);
+      expect(await isMadeBy(store, place)).to.equal(false);
+    }
+    for (const signature of ['ä'.repeat(64), { length: 64 }, 7]) {
+      expect(await read({ format: 1, isEncrypted: true, signature })).to.match(/the key is wrong/);
     }
   });
 

@@ -114,7 +114,7 @@ export async function readManifest(
       'it is not encrypted, so somebody may have replaced it: leave out the key only if you made it without one',
     );
   }
-  if (key !== undefined && !isEqual(sign(manifest, key), signature ?? '')) {
+  if (key !== undefined && !isEqual(sign(manifest, key), signature)) {
     throw refuse('the key is wrong, or somebody has changed the manifest');
   }
   // The signature doesn't cover the name of the folder, so an old backup could pose as the newest one.
@@ -168,11 +168,18 @@ async function readJson(
 ): Promise<Manifest & { readonly signature?: string }> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of store.read(name)) chunks.push(chunk);
-  return JSON.parse(Buffer.concat(chunks).toString()) as Manifest;
+  const manifest: unknown = JSON.parse(Buffer.concat(chunks).toString());
+  if (!(manifest instanceof Object)) throw new SyntaxError(`${name} contains no object`);
+  return manifest as Manifest;
 }
 
 const sign = (manifest: Manifest, key: Buffer): string =>
   createHmac('sha256', key).update(JSON.stringify(manifest)).digest('hex');
 
-const isEqual = (left: string, right: string): boolean =>
-  left.length === right.length && timingSafeEqual(Buffer.from(left), Buffer.from(right));
+function isEqual(expected: string, found: unknown): boolean {
+  const [left, right] = [
+    Buffer.from(expected),
+    Buffer.from(typeof found === 'string' ? found : ''),
+  ];
+  return left.length === right.length && timingSafeEqual(left, right);
+}
