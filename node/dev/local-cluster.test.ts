@@ -200,6 +200,15 @@ describe('a local cluster of three nodes with one copy', function () {
     expect(pids.filter(exists)).to.deep.equal([]);
   });
 
+  it('ends the wait for a node that accepts connections but does not answer', async () => {
+    await using cluster = await startLocalCluster({ ports: await freePorts(1), shards: 1 });
+    cluster.nodes[0]?.signal('SIGSTOP');
+    const ready = cluster.ready({ timeoutMs: 100 }).catch(String);
+    const outcome = await Promise.race([ready, wait(5_000, 'hangs', { ref: false })]);
+    await cluster.nodes[0]?.kill();
+    expect(outcome).to.contain('not ready in 100 ms');
+  });
+
   it('shows the output of a node that does not start', async () => {
     const ports = await freePorts(1);
     const error = await startLocalCluster({ ports, memoryLimitBytes: 1024 }).catch(

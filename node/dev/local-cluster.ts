@@ -304,7 +304,7 @@ export class LocalCluster implements AsyncDisposable {
   async #nodeReady(ordinal: number, { metrics }: NodePorts, signal: AbortSignal): Promise<void> {
     const node = this.nodes[ordinal];
     const starts = node?.starts ?? 0;
-    while (!(await isReady(metrics))) {
+    while (!(await isReady(metrics, signal))) {
       // A node that ends right after its start would fail again.
       if (node !== undefined && node.starts > starts + 1) {
         throw new LocalClusterError(`${node.name} does not start${this.#lastLines()}`);
@@ -319,9 +319,10 @@ export class LocalCluster implements AsyncDisposable {
   }
 }
 
-function isReady(port: number): Promise<boolean> {
+function isReady(port: number, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
-    const request = get({ host: localhost, port, path: '/readyz', agent: false }, (response) => {
+    const options = { host: localhost, port, path: '/readyz', agent: false, signal };
+    const request = get(options, (response) => {
       response.resume();
       resolve(response.statusCode === 200);
     });
