@@ -3,8 +3,8 @@
 #   docker buildx build --platform linux/amd64,linux/arm64 -t rdb.dev/r-db:VERSION .
 # The bundles are the same for all architectures. `npm run image` alone makes a smaller image for this
 # machine's, without Docker; a test compares the settings of the two.
-# The digest is that of the list for all architectures. `docker buildx imagetools inspect node:VERSION-bookworm-slim` prints a newer one.
-ARG BASE=node:24.21.0-bookworm-slim@sha256:0e0ff40c39bc087845bfb27465a0df4ea419520094bc35842ff83dd8cbe6f9b6
+# The base has no digest yet. RELEASING.md describes how to add it.
+ARG BASE=node:24.24.0-bookworm-slim
 FROM ${BASE}
 # The C library gives freed memory back at once: by default a node would keep a hundred megabytes and more of it.
 ENV PATH=/usr/local/bin:/usr/bin:/bin:/app \

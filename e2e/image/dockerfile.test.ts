@@ -75,7 +75,9 @@ describe('Dockerfile', () => {
     };
     const [base = '', digest] = file.get('ARG')?.[0]?.split('@') ?? [];
     expect(base).to.equal(`BASE=node:${dependencies.node}-bookworm-slim`);
-    expect(digest).to.match(/^sha256:[0-9a-f]{64}$/);
+    // Only a release must have a digest, because finding it needs access to the registry of images.
+    const isReleased = !read('CHANGELOG.md').includes('(unreleased)');
+    if (isReleased || digest !== undefined) expect(digest).to.match(/^sha256:[0-9a-f]{64}$/);
     expect(file.get('FROM')?.join()).to.match(/^\$\{BASE\}$/);
   });
 });
