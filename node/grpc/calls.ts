@@ -4,6 +4,7 @@
 import {
   type handleUnaryCall,
   Metadata,
+  type ServerDuplexStream,
   type ServerUnaryCall,
   type sendUnaryData,
   status,
@@ -109,4 +110,11 @@ function asServiceError(error: unknown, onFault: (fault: unknown) => void): Erro
     details: 'a fault of the server; its log has the details',
     metadata: new Metadata(),
   });
+}
+
+/** Iterates over the requests of a stream. The default iterator would destroy the call after the last one, before its status is sent. */
+export function readRequests<Request, Response>(
+  call: ServerDuplexStream<Request, Response>,
+): AsyncIterableIterator<Request> {
+  return call.iterator({ destroyOnReturn: false });
 }

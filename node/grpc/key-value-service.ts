@@ -19,7 +19,14 @@ import type { RequestCase } from './accept-operation.ts';
 import { userOf } from './authorize.ts';
 import { runBatch } from './batch.ts';
 import { decodeRequest } from './bounded-reader.ts';
-import { CallError, endWithError, unaryHandler, waitLimitOf, writeMessage } from './calls.ts';
+import {
+  CallError,
+  endWithError,
+  readRequests,
+  unaryHandler,
+  waitLimitOf,
+  writeMessage,
+} from './calls.ts';
 import { encodeOnce } from './encode-message.ts';
 import { runEncodedBatch } from './encoded-batch.ts';
 import type { GrpcContext } from './grpc-context.ts';
@@ -119,7 +126,7 @@ type EncodedStream = ServerDuplexStream<Uint8Array, Uint8Array>;
 async function answerStream(context: GrpcContext, call: EncodedStream): Promise<void> {
   const { closing, clock } = context;
   const user = userOf(context, call);
-  const requests = (call as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
+  const requests = readRequests(call);
   // A waiting function keeps its old variables. So each batch has its own, or idle streams would hold uncounted memory.
   async function answerNextBatch(): Promise<boolean> {
     const next = await readUnlessAborted(requests, closing);

@@ -13,7 +13,7 @@ import {
 import { ServerReflectionService as ServiceV1alpha } from '@r-db/proto/generated/grpc/reflection/v1alpha/reflection.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import type { ClientTime } from '../runtime/client-time.ts';
-import { writeMessage } from './calls.ts';
+import { readRequests, writeMessage } from './calls.ts';
 import { type DescriptorIndex, indexDescriptors } from './descriptors.ts';
 
 type Time = Pick<ClientTime, 'isOver' | 'nextTurn'>;
@@ -37,7 +37,7 @@ async function answerReflection(
   time: Time,
 ): Promise<void> {
   try {
-    for await (const request of call as AsyncIterable<ServerReflectionRequest>) {
+    for await (const request of readRequests(call)) {
       // Short requests have long answers, and need no login.
       if (time.isOver) await time.nextTurn();
       const messageResponse = reflectionAnswer(index, services, request.messageRequest);

@@ -12,7 +12,7 @@ describe('an open stream of batches', () => {
     let ended = 0;
     const call = {
       end: () => ended++,
-      [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }),
+      iterator: () => ({ next: () => new Promise(() => {}) }),
     };
     const service = keyValueService(context as never, () => {});
     for (let count = 0; count < 100; count++) service['stream']?.(call as never, () => {});
@@ -38,7 +38,7 @@ describe('an open stream of batches', () => {
       once: () => {},
       off: () => {},
       end: () => {},
-      [Symbol.asyncIterator]: () => ({
+      iterator: () => ({
         next: async () => {
           if (sent.length < 200) {
             const request = Buffer.alloc(0);
