@@ -34,7 +34,7 @@ async function visit(given: Visit): Promise<string> {
   await using server = createTlsServer({ cert: own.certificate, key: own.key, ...options });
   server.on('secureConnection', (one) => {
     if (recordBytes !== undefined) one.setMaxSendFragment(recordBytes);
-    one.on('error', () => undefined).resume();
+    one.on('error', () => one.destroy()).resume();
     one.end(answer);
   });
   const toServer = await connectTo(server);
