@@ -1,15 +1,15 @@
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
-import { expandLabel } from '@r-db/tls/record-keys.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { limits } from './limits.ts';
 import { StreamSocket } from './stream-socket.ts';
-import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
+import { connectForRecords, updateKeys } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
 const certificates = { ...makeAuthority().issue('node'), authorities: undefined };
@@ -22,6 +22,15 @@ describe('an accepted TLS connection', () => {
   it('ends if the client changes its keys too often', async () => {
     const count = limits.tlsSecretsMax + 1;
     expect(await staysOpen((secret) => updateKeys(secret, count))).to.equal(false);
+  });
+
+  it('does not crash the process if it ends inside of OpenSSL, after its TCP socket', () => {
+    const program = `${import.meta.dirname}/testing/close-both-sockets.ts`;
+    // The C library then overwrites freed memory.
+    const env = { ...process.env, MALLOC_PERTURB_: '165' };
+    const options = { env, timeout: 25_000, encoding: 'utf8' } as const;
+    const { status, signal, stderr } = spawnSync(process.execPath, [program], options);
+    expect({ status, signal }, stderr).to.deep.equal({ status: 0, signal: null });
   });
 
   it('ends at the first record of a second handshake of TLS 1.2', async () => {
@@ -99,30 +108,13 @@ async function staysOpen(makeBytes: (secret: Buffer) => Buffer): Promise<boolean
     acceptor.accept(socket, { onAccepted, onPlain: reject, onFailure: reject }),
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const plain = connect((server.address() as AddressInfo).port, '127.0.0.1');
-  const wire = new Duplex({ read: () => {}, write: (bytes, _, done) => plain.write(bytes, done) });
-  plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
-  const client = connectTls({ socket: wire, rejectUnauthorized: false, ciphers: cipherSuite });
-  const secret = new Promise<Buffer>((resolve) => {
-    client.on('keylog', (line) => {
-      const [label, , hex = ''] = String(line).trim().split(' ');
-      if (label === 'CLIENT_TRAFFIC_SECRET_0') resolve(Buffer.from(hex, 'hex'));
-    });
-  });
-  client.on('error', () => {});
+  const { plain, secret } = connectForRecords((server.address() as AddressInfo).port);
   const socket = await accepted.promise;
   plain.write(makeBytes(await secret));
   await new Promise((resolve) => {
     socket.on('data', resolve).on('error', resolve).on('close', resolve);
   });
   const isOpen = !socket.destroyed;
-  for (const end of [socket, client, plain]) end.destroy();
+  for (const end of [socket, plain]) end.destroy();
   return isOpen;
-}
-
-/** Returns `count` records with the message KeyUpdate, and then one with data (RFC 8446). */
-function updateKeys(secret: Buffer, count: number): Buffer {
-  if (count === 0) return sealFirstRecord(secret, 'data\x17');
-  const rest = updateKeys(expandLabel(secret, 'traffic upd', 32), count - 1);
-  return Buffer.concat([sealFirstRecord(secret, '\x18\0\0\x01\0\x16'), rest]);
 }

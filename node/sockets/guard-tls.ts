@@ -1,5 +1,6 @@
 /** Bounds the input of a TLS connection that never arrives as data, so that no other limit counts it. */
-import type { TLSSocket } from 'node:tls';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { pushCompactly } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
@@ -14,6 +15,8 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   // This causes an error at its first bytes.
   socket.disableRenegotiation();
   socket.push = pushGuarded;
+  socket._destroy = destroyGuarded;
+  tcpBelow(socket)?.prependListener('close', recordClose);
   let secrets = 0;
   let periodEndMs = 0;
   const countSecret = (): void => {
@@ -26,6 +29,31 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   };
   // These events are the only signs of the messages KeyUpdate and NewSessionTicket of TLS 1.3.
   return socket.on('keylog', countSecret).on('session', countSecret);
+}
+
+/** The TCP sockets that have emitted `close`. Their property `closed` is true earlier. */
+const closedSockets = new WeakSet<Socket>();
+
+function recordClose(this: Socket): void {
+  closedSockets.add(this);
+}
+
+/** Returns null if the TLS socket has connected by itself, or if a relay is between both. */
+const tcpBelow = (socket: TLSSocket) => Reflect.get(socket, '_parent') as Socket | null;
+
+/**
+ * If the TCP socket is already destroyed, Node.js frees the state of OpenSSL at once. OpenSSL can still be handling
+ * the last read, which causes events such as `keylog` and `error`. It would then crash the process.
+ */
+function destroyGuarded(
+  this: TLSSocket,
+  error: Error | null,
+  done: (error?: Error | null) => void,
+): void {
+  const tcp = tcpBelow(this);
+  const destroy = (): void => TLSSocket.prototype._destroy.call(this, error, done);
+  if (tcp?.destroyed === true && !closedSockets.has(tcp)) tcp.prependListener('close', destroy);
+  else destroy();
 }
 
 function pushGuarded(this: TLSSocket, chunk: Buffer | null): boolean {

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { StreamSocket } from './stream-socket.ts';
-import { cipherSuite, sealFirstRecord } from './testing/tls-records.ts';
+import { cipherSuite, sealRecord } from './testing/tls-records.ts';
 import { TlsAcceptor } from './tls-acceptor.ts';
 
 const authority = makeAuthority();
@@ -104,7 +104,7 @@ describe('an invalid record from a client with certificates', () => {
     link.client.resume();
     await new Promise((resolve) => socket.resume().write('reply', resolve));
     const secret = link.secrets.find((line) => line.startsWith('CLIENT_TRAFFIC'))?.split(' ')[2];
-    link.receive(sealFirstRecord(Buffer.from(secret ?? '', 'hex'), '\x18\0\0\x01\x16'));
+    link.receive(sealRecord(Buffer.from(secret ?? '', 'hex'), '\x18\0\0\x01\x16'));
     expect(socket.destroyed).to.equal(false);
     socket.end();
     link.receive(invalidRecord);
