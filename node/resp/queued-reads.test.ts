@@ -1,9 +1,11 @@
+import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
-import { describe, it } from 'mocha';
+import { afterEach, describe, it } from 'mocha';
 import { RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
 import { encodeCommand } from './any/encode-command.ts';
+import { SubscriberSharing } from './pubsub/subscriber-sharing.ts';
 
 const bounds = { inputBytes: 2 ** 18, outputBytes: 2 ** 23 };
 
@@ -42,12 +44,16 @@ async function serveSearching() {
 }
 
 describe('reads that wait behind a long search', () => {
+  afterEach(() => mock.restoreAll());
+
   for (const [command, count] of [
     ['KEYS *', 1],
     ['KEYS *', 8],
     ['PUBSUB CHANNELS', 8],
   ] as const) {
     it(`continue in slices: ${count} times ${command}`, async () => {
+      // A tick would list the channels for other nodes, which must not count as a step of the command.
+      mock.method(SubscriberSharing.prototype, 'share', async () => undefined);
       await using served = await serveSearching();
       const { port, services } = served.node;
       const { clock, engine, pubsub } = services;
