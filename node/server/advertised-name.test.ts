@@ -1,3 +1,5 @@
+import os from 'node:os';
+import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualScheduler } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import { expect } from 'chai';
@@ -31,6 +33,18 @@ function makeName(answers: readonly (string | undefined)[], host = 'demo-3.demo-
 }
 
 describe('the advertised name of a starting node', () => {
+  it('is checked again if no file descriptor was free', async () => {
+    const { name, pass } = makeName([ownAddress]);
+    const list = mock.method(os, 'networkInterfaces', () => {
+      throw new Error('too many open files');
+    });
+    name.startCheck({ isOnlyNode: false });
+    await pass(0).finally(() => list.mock.restore());
+    expect(name.problem).to.contain('too many open files');
+    await pass(advertisedNameRetryMs);
+    expect(name.problem).to.equal(undefined);
+  });
+
   it('is a problem while it is unknown, or has the address of the previous pod', async () => {
     const { name, seen, pass } = makeName([undefined, otherAddress, ownAddress]);
     expect(name.problem).to.equal('DNS has not yet resolved demo-3.demo-nodes');

@@ -7,7 +7,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import os from 'node:os';
 import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import { processLimits } from './limits.ts';
 
@@ -60,10 +60,7 @@ export class AdvertisedName implements Disposable {
   async #lookUpName(): Promise<void> {
     const { host, scheduler, resolve = resolveBySystem } = this.#options;
     const problem = await resolve(host).then(
-      (addresses) =>
-        addresses.some(isOwnAddress)
-          ? undefined
-          : `DNS resolves ${host} to ${addresses.join(', ')}, which is not an address of this node`,
+      (addresses) => checkAddresses(host, addresses),
       ({ code }: NodeJS.ErrnoException) => `DNS does not resolve ${host} (${code})`,
     );
     if (this.#problem === undefined || problem === undefined) {
@@ -88,8 +85,14 @@ async function resolveBySystem(host: string): Promise<readonly string[]> {
   return (await lookup(host, { all: true })).map(({ address }) => address);
 }
 
-function isOwnAddress(address: string): boolean {
-  return Object.values(networkInterfaces()).some((own) =>
-    own?.some((each) => each.address === address),
-  );
+/** Returns the problem, or undefined if one of the addresses belongs to this node. */
+function checkAddresses(host: string, addresses: readonly string[]): string | undefined {
+  try {
+    const own = Object.values(os.networkInterfaces()).flatMap((each) => each ?? []);
+    if (own.some(({ address }) => addresses.includes(address))) return undefined;
+  } catch (error) {
+    // The list needs a free file descriptor.
+    return `the addresses of this node are unknown: ${(error as Error).message}`;
+  }
+  return `DNS resolves ${host} to ${addresses.join(', ')}, which is not an address of this node`;
 }
