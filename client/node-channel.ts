@@ -97,7 +97,9 @@ export class NodeChannel {
       const channel = this.keyValue.getChannel();
       const state = channel.getConnectivityState(false);
       if (state === connectivityState.TRANSIENT_FAILURE) {
-        const certificate = this.#usesTls ? ' with TLS, or its certificate is not valid' : '';
+        const certificate = this.#usesTls
+          ? ' with TLS, or one side refuses the certificate of the other'
+          : '';
         throw new Error(`${this.address} does not answer as a gRPC server${certificate}`);
       }
       if (state === connectivityState.SHUTDOWN) {
@@ -105,7 +107,8 @@ export class NodeChannel {
       }
       await new Promise<void>((resolve, reject) => {
         channel.watchConnectivityState(state, deadline, (error) => {
-          if (error) reject(new Error(`${this.address} did not answer within ${timeoutMs} ms`));
+          const waitedMs = Math.ceil(timeoutMs);
+          if (error) reject(new Error(`${this.address} did not answer within ${waitedMs} ms`));
           else resolve();
         });
       });

@@ -76,7 +76,7 @@ describe('TLS of a cluster', function () {
     const error = await channel.waitUntilReady(30_000).catch(String);
     channel.close();
     expect(names.map(isIP)).to.include(0).and.not.include(4);
-    expect(error).to.include('or its certificate is not valid');
+    expect(error).to.include('or one side refuses the certificate of the other');
   });
 
   it('uses a renewed certificate without a restart', async () => {
