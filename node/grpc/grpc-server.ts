@@ -144,6 +144,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
   });
   const tunnels = new Tunnels(options.topology, (client) => places.admitTunnel(client));
   const sockets = new WeakMap<Http2Session, Socket>();
+  const closedSignals = new WeakMap<Http2Session, AbortSignal>();
   const buffers = options.spare && new TlsBuffers(options.spare);
   const unsentCounters = new WeakMap<Http2Session, (bytes: number) => void>();
   const loggedIn = new WeakSet<Http2Session>();
@@ -174,6 +175,7 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
           responseStream,
           readingMs: path === BackupService.readShard.path ? backupPatienceMs : undefined,
           closeConnection: () => session && sockets.get(session)?.destroy(),
+          closed: session && closedSignals.get(session),
           countUnsent: session && unsentCounters.get(session),
         });
         const paced = paceCall(call, options.time, () => holdCall({ metadata }));
@@ -210,6 +212,10 @@ export async function startGrpcServer(options: GrpcOptions): Promise<GrpcServer>
     const socket = places.findSocket(session.socket);
     if (socket === undefined) return;
     sockets.set(session, socket);
+    const closed = new AbortController();
+    closedSignals.set(session, closed.signal);
+    // The default reason is an error with a stack trace, which is costly.
+    socket.once('close', () => closed.abort('closed'));
     pace.watchSession(session, socket);
     if (buffers === undefined || session.encrypted !== true) return;
     const connection = { retire: () => session.close(), destroy: () => socket.destroy() };

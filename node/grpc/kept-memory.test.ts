@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { connect } from 'node:http2';
+import { connect, constants } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import {
   BatchRequest,
   type BatchResponse,
@@ -15,8 +15,8 @@ import { ParkReason } from '../engine/types.ts';
 import { observeProcessMemory } from '../runtime/process-memory.ts';
 import { CallMemory } from './call-memory.ts';
 import { writeMessage } from './calls.ts';
-import { clientPatienceMs, measuredCalls } from './limits.ts';
-import { callUnary, startGrpcHarness } from './testing/grpc-harness.ts';
+import { clientPatienceMs, droppedAnswerMs, measuredCalls } from './limits.ts';
+import { callUnary, type GrpcHarness, startGrpcHarness } from './testing/grpc-harness.ts';
 import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
@@ -51,6 +51,32 @@ async function startNode(options: Parameters<typeof startGrpcHarness>[1] = {}) {
       session.destroy();
       await harness[Symbol.asyncDispose]();
     },
+  };
+}
+
+/** Requests a value of 16 MiB on a new connection, and reads nothing. */
+async function fillSocket({ keyValue, server }: Pick<GrpcHarness, 'keyValue' | 'server'>) {
+  const value = Buffer.alloc(16 * MiB);
+  await callUnary(keyValue, keyValue.set, SetRequest.fromPartial({ key, value }));
+  while (server.callBytes() !== 0) await nextTurn();
+  const socket = connectTcp(server.port, '127.0.0.1').on('error', () => undefined);
+  const get = withLength(GetRequest.encode(GetRequest.fromPartial({ key })).finish());
+  socket.write(beginCall('/rdb.v1.KeyValue/Get'));
+  // Both windows of HTTP/2 get 1 GiB.
+  socket.write(frame('settings', Buffer.from('000440000000', 'hex')));
+  socket.write(frame('window', Buffer.from('40000000', 'hex')));
+  socket.write(frame('data', get, { endsCall: true }));
+  // The answer has reached the socket when its first bytes arrive.
+  while (socket.readableLength < 1024) await nextTurn();
+  expect(server.callBytes()).to.be.above(16 * MiB);
+  return {
+    /** Resolves when the call has ended, and its answer counts again. */
+    cancelCall: async () => {
+      socket.write(frame('reset', Buffer.from([0, 0, 0, constants.NGHTTP2_CANCEL])));
+      while (server.callBytes() !== 0) await nextTurn();
+      while (server.callBytes() < 16 * MiB) await pause(5);
+    },
+    [Symbol.dispose]: () => socket.destroy(),
   };
 }
 
@@ -132,27 +158,38 @@ describe('the memory that a gRPC client makes a node keep', () => {
   it('includes an answer in a full socket, until the node closes the connection', async () => {
     let nowMs = 0;
     await using node = await startNode({ monotonicMs: () => nowMs });
-    const { keyValue, server } = node;
-    await callUnary(
-      keyValue,
-      keyValue.set,
-      SetRequest.fromPartial({ key, value: Buffer.alloc(16 * MiB) }),
-    );
-    while (server.callBytes() !== 0) await nextTurn();
-    const socket = connectTcp(server.port, '127.0.0.1').on('error', () => undefined);
-    using _closed = { [Symbol.dispose]: () => socket.destroy() };
-    const get = withLength(GetRequest.encode(GetRequest.fromPartial({ key })).finish());
-    socket.write(beginCall('/rdb.v1.KeyValue/Get'));
-    // Both windows of HTTP/2 get 1 GiB.
-    socket.write(frame('settings', Buffer.from('000440000000', 'hex')));
-    socket.write(frame('window', Buffer.from('40000000', 'hex')));
-    socket.write(frame('data', get, { endsCall: true }));
-    while (server.callBytes() < 16 * MiB) await nextTurn();
+    const { server } = node;
+    using _socket = await fillSocket(node);
     const connections = server.connections();
     nowMs += 100 * clientPatienceMs;
-    while (server.connections() === connections) await new Promise((done) => setTimeout(done, 20));
+    while (server.connections() === connections) await pause(20);
     expect(server.callBytes()).to.equal(0);
   }).timeout(30_000);
+
+  it('includes a cancelled answer in a full socket, until the node closes the connection', async () => {
+    await using node = await startNode();
+    using socket = await fillSocket(node);
+    const connections = node.server.connections();
+    await socket.cancelCall();
+    while (node.server.connections() === connections) await pause(20);
+    expect(node.server.callBytes()).to.equal(0);
+  }).timeout(30_000);
+
+  for (const isCancelled of [false, true]) {
+    it(`omits ${isCancelled ? 'a cancelled' : 'an'} answer in a full socket once its client has left`, async () => {
+      await using node = await startNode();
+      const { server } = node;
+      let connections = 0;
+      {
+        using socket = await fillSocket(node);
+        connections = server.connections();
+        if (isCancelled) await socket.cancelCall();
+      }
+      while (server.connections() === connections) await nextTurn();
+      await pause(2 * droppedAnswerMs);
+      expect(server.callBytes()).to.equal(0);
+    }).timeout(30_000);
+  }
 
   it('does not include the objects of an unread message', async () => {
     const listeners: unknown[] = [];
