@@ -118,7 +118,8 @@ async function loadShard(
     if (hash.digest('hex') !== sha256) throw new BackupError('it has changed during the restore');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (!(error instanceof BackupError) && !String(code).startsWith('ZSTD_')) throw error;
+    // Node.js reports an early end of the file as Z_BUF_ERROR.
+    if (!(error instanceof BackupError) && !/^Z(STD)?_/.test(String(code))) throw error;
     throw damaged(store, { backup, why: `file ${file}: ${message}` });
   }
 }
