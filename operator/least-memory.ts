@@ -54,7 +54,6 @@ function reservedMebibytes(limit: number, needs: MemoryNeeds): number {
     needs.subscriptionMebibytes === undefined
       ? sizeOf(memory.subscriptions, threads)
       : needs.subscriptionMebibytes * memory.heapGrowthMax * threads,
-    sizeOf(memory.grpcConnections, connections),
     Math.max(sizeOf(memory.calls), memory.messagesMebibytes) + memory.messagesMebibytes,
     ...Object.values(memory.ofNode).map((part) => sizeOf(part)),
     ...Object.values(memory.ofThreads).map((part) => sizeOf(part, threads)),

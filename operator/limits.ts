@@ -394,8 +394,8 @@ export const limits = {
     /** The following parts have a share of the limit, up to a maximum for each node, connection or thread. */
     calls: { share: 1 / 32, mebibytesMax: 256 },
     tlsConnections: { share: 1 / 8, mebibytesMax: 80 / 1024 },
-    grpcConnections: { share: 1 / 64, mebibytesMax: 24 / 1024 },
     ofNode: {
+      grpcConnections: { share: 1 / 64, mebibytesMax: (10_000 * 24) / 1024 },
       replication: { share: 7 / 64, mebibytesMax: 448 },
       snapshots: { share: 1 / 128, mebibytesMax: 16 },
       arenaMap: { share: 1 / 200, mebibytesMax: 16_384 / 200 },

@@ -126,6 +126,8 @@ export const serverLimits = {
   changedKeysSlice: 512,
   /** gRPC connections. Smaller: fewer clients can connect. */
   grpcConnectionShare: 1 / 64,
+  /** The memory for this number of them is enough for any node. The limit for RESP must not lock out `rdb` and backups. */
+  grpcConnectionsMax: 10_000,
   /**
    * gRPC calls with their messages, for the whole node. Smaller: clients with long values are
    * refused earlier.

@@ -75,7 +75,7 @@ export function servingBounds(input: ServingMemoryInput): ServingMemory {
     grpcConnectionBytes: Math.floor(
       Math.min(
         limit * serverLimits.grpcConnectionShare,
-        connectionsMax * serverLimits.grpcConnectionBytes,
+        serverLimits.grpcConnectionsMax * serverLimits.grpcConnectionBytes,
       ),
     ),
     // The longest request and the longest response fit at the same time, however small the node is.
