@@ -170,7 +170,7 @@ describe('the gRPC server', () => {
     ].map((stream) => {
       stream.on('error', () => undefined);
       stream.resume();
-      return once(stream, 'end');
+      return new Promise((resolve) => stream.once('status', resolve));
     });
     await get();
     const started = performance.now();

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
 import { ErrorReason } from '@r-db/proto/generated/rdb/v1/errors.ts';
 import { GetRequest, type StreamResponse } from '@r-db/proto/generated/rdb/v1/key_value.ts';
@@ -200,6 +201,25 @@ describe('Batch and Stream over gRPC', () => {
       expect(answers[201]?.error?.reason).to.equal(ErrorReason.INVALID);
       expect(answers[202]?.batch?.results.length).to.equal(1);
     });
+
+    for (const batches of [1, 2_000]) {
+      it(`ends with UNAVAILABLE if the node shuts down after 1 of ${batches} batches`, async () => {
+        const stream = service.harness.keyValue.stream();
+        const batch = batchOf({ operations: [setOf('a', '1')] });
+        for (let tag = 0n; tag < batches; tag++) stream.write({ tag, batch });
+        let answers = 0;
+        const ended = once(stream, 'error');
+        await once(
+          stream.on('data', () => answers++),
+          'data',
+        );
+        await service.harness.server.close(60_000);
+        const [{ code, details }] = await ended;
+        expect(code).to.equal(status.UNAVAILABLE);
+        expect(details).to.contain('Batches without an answer have not run');
+        expect(answers).to.equal(service.engine.calls.length);
+      });
+    }
 
     it('stops waiting after the timeout of the request', async () => {
       service.engine.parked.set(keyToShard('a', shardCount), ParkReason.Frozen);

@@ -34,7 +34,7 @@ import { holdCall } from './held-calls.ts';
 import { parkMsMax } from './limits.ts';
 import { decodeLater, EncodedRequest } from './pace-calls.ts';
 import { runScan } from './scan-stream.ts';
-import { operationError, unimplemented } from './status.ts';
+import { operationError, shutdownError, unimplemented } from './status.ts';
 import { decodeStreamRequest, encodeStreamAnswer } from './stream-messages.ts';
 
 type Case = RequestCase['$case'];
@@ -121,7 +121,8 @@ type EncodedStream = ServerDuplexStream<Uint8Array, Uint8Array>;
 
 /**
  * Answers batches in order. Reads the next batch only when the client has accepted the last answer.
- * When the node shuts down, the current batch is still answered. Batches after it aren't executed.
+ * When the node shuts down, the current batch is still answered. Batches after it aren't executed,
+ * so the call must not end with OK.
  */
 async function answerStream(context: GrpcContext, call: EncodedStream): Promise<void> {
   const { closing, clock } = context;
@@ -129,8 +130,9 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
   const requests = readRequests(call);
   // A waiting function keeps its old variables. So each batch has its own, or idle streams would hold uncounted memory.
   async function answerNextBatch(): Promise<boolean> {
-    const next = await readUnlessAborted(requests, closing);
-    if (next === undefined || next.done) return false;
+    const next = closing.aborted ? undefined : await readUnlessAborted(requests, closing);
+    if (next === undefined) throw shutdownError();
+    if (next.done) return false;
     const { tag, batch, timeoutMs } = decodeRequest(next.value, decodeStreamRequest);
     const patience = {
       deadlineMs: clock.monotonicMs() + (timeoutMs ?? parkMsMax),
@@ -144,7 +146,7 @@ async function answerStream(context: GrpcContext, call: EncodedStream): Promise<
     return writeMessage(call, encodeStreamAnswer(answer, tag));
   }
   let isOpen = true;
-  while (isOpen && !closing.aborted) isOpen = await answerNextBatch();
+  while (isOpen) isOpen = await answerNextBatch();
   if (!call.cancelled) call.end();
 }
 

@@ -71,6 +71,16 @@ export function serviceError(object: StatusObject): ServiceError {
   return Object.assign(new Error(object.details), object);
 }
 
+/** Ends a stream of batches when the node shuts down. */
+export function shutdownError(): ServiceError {
+  return serviceError({
+    code: status.UNAVAILABLE,
+    details:
+      'the node shuts down. Batches without an answer have not run: send them to the new leaders',
+    metadata: new Metadata(),
+  });
+}
+
 export function unimplemented(what: string): ServiceError {
   return serviceError({
     code: status.UNIMPLEMENTED,

@@ -11,7 +11,7 @@ describe('an open stream of batches', () => {
     const context = { users: { isRequired: false }, closing: closing.signal };
     let ended = 0;
     const call = {
-      end: () => ended++,
+      emit: (event: string) => event === 'error' && ended++,
       iterator: () => ({ next: () => new Promise(() => {}) }),
     };
     const service = keyValueService(context as never, () => {});
