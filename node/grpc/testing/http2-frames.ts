@@ -1,27 +1,35 @@
-/** Bytes of HTTP/2 that no client library would send. There is only one call on a connection. */
+/** Bytes of HTTP/2 that no client library would send. Without `stream`, a frame belongs to the first call. */
 const frameTypes = {
   data: 0,
   headers: 1,
+  priority: 2,
   reset: 3,
   settings: 4,
+  promise: 5,
   ping: 6,
   goaway: 7,
   window: 8,
+  continuation: 9,
   unknown: 99,
 } as const;
-const endOfHeaders = 4;
+export const endOfHeaders = 4;
+export const acknowledgement = 1;
 
 /** RFC 9113, section 4.1. */
 export function frame(
   type: keyof typeof frameTypes,
   payload: Buffer,
-  { endsCall = false } = {},
+  {
+    endsCall = false,
+    flags = type === 'headers' ? endOfHeaders : 0,
+    stream = Number(['headers', 'data', 'reset'].includes(type)),
+  }: { endsCall?: boolean; flags?: number; stream?: number } = {},
 ): Buffer {
   const head = Buffer.alloc(9);
   head.writeUIntBE(payload.length, 0, 3);
   head[3] = frameTypes[type];
-  head[4] = (type === 'headers' ? endOfHeaders : 0) | Number(endsCall);
-  head[8] = ['headers', 'data', 'reset'].includes(type) ? 1 : 0;
+  head[4] = flags | Number(endsCall);
+  head.writeUInt32BE(stream, 5);
   return Buffer.concat([head, payload]);
 }
 
@@ -37,12 +45,22 @@ export function beginConnection(): Buffer {
 
 /** Returns the start of a connection, and the headers of its call. */
 export function beginCall(path: string, others: Readonly<Record<string, string>> = {}): Buffer {
-  const literal = (text: string): string => String.fromCharCode(text.length) + text;
-  const fields = Object.entries({ ...headersOf(path), ...others }).map(
-    (pair) => `\0${pair.map(literal).join('')}`,
-  );
-  return Buffer.concat([
-    beginConnection(),
-    frame('headers', Buffer.from(fields.join(''), 'latin1')),
-  ]);
+  const headers = encodeHeaders(Object.entries({ ...headersOf(path), ...others }));
+  return Buffer.concat([beginConnection(), frame('headers', headers)]);
+}
+
+/** RFC 7541, section 6.2.2: literal names and values. */
+export function encodeHeaders(fields: readonly (readonly [string, string])[]): Buffer {
+  const literal = (text: string): string =>
+    String.fromCharCode(...encodeLength(text.length)) + text;
+  return Buffer.from(fields.map((pair) => `\0${pair.map(literal).join('')}`).join(''), 'latin1');
+}
+
+/** RFC 7541, section 5.1, with a prefix of seven bits. */
+function encodeLength(length: number): number[] {
+  if (length < 127) return [length];
+  const bytes = [127];
+  let rest = length - 127;
+  for (; rest > 127; rest >>= 7) bytes.push((rest & 127) | 128);
+  return [...bytes, rest];
 }

@@ -7,13 +7,12 @@ import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { resetStream } from '../reset-stream.ts';
-import { beginCall, beginConnection, frame } from './http2-frames.ts';
+import { beginCall, encodeHeaders, frame, headersOf } from './http2-frames.ts';
 
 const server = createServer().listen(0, '127.0.0.1');
 await once(server, 'listening');
 const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
-const secondCall = beginCall('/').subarray(beginConnection().length);
-secondCall.writeUInt32BE(3, 5);
+const secondCall = frame('headers', encodeHeaders(Object.entries(headersOf('/'))), { stream: 3 });
 // Both windows of HTTP/2 get 1 GiB.
 const settings = frame('settings', Buffer.from('000440000000', 'hex'));
 const window = frame('window', Buffer.from('40000000', 'hex'));
