@@ -170,12 +170,12 @@ describe('the gRPC server', () => {
     ].map((stream) => {
       stream.on('error', () => undefined);
       stream.resume();
-      return new Promise((resolve) => stream.once('status', resolve));
+      return new Promise((resolve) => stream.once('status', ({ code }) => resolve(code)));
     });
     await get();
     const started = performance.now();
     await harness.server.close(60_000);
-    await Promise.all(ends);
+    expect(await Promise.all(ends)).to.deep.equal([status.OK, status.OK, status.UNAVAILABLE]);
     expect(performance.now() - started).to.be.below(5_000);
   });
 
