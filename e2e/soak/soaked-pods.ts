@@ -1,6 +1,7 @@
 /** The cluster of a soak test on Kubernetes: its faults, and the changes of its administrator. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anyPort, ports } from '@r-db/operator/object-names.ts';
+import { annotations, anyPort, ports } from '@r-db/operator/object-names.ts';
+import { hosts } from '../cluster/layout.ts';
 import { waitUntil } from '../cluster/run-command.ts';
 import { readObject } from '../support/api-server.ts';
 import { nodeAddresses, nodePods } from '../support/demo.ts';
@@ -119,14 +120,24 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
         ),
       hibernate: () => this.#restartAll(pods, () => this.#hibernate()),
     };
-    await this.#findings.duringChange(faults[kind]);
+    await this.#change(faults[kind]);
   }
 
   /** A cluster that has grown shrinks now, because only now the other nodes have room. */
   async finishRound(): Promise<void> {
     if (this.#hasVolumes) await this.#awaitShortLogs();
-    await this.#findings.duringChange(() => this.#scale(this.nodes));
+    await this.#change(() => this.#scale(this.nodes));
     for (const fault of await this.#lasting.findFaults()) this.#findings.add('wrong data', fault);
+  }
+
+  /**
+   * A change can crowd a host, and the operator then moves a pod, at most twice an hour. The test
+   * lifts this limit, so that the move is part of the change and can't meet a later fault.
+   */
+  async #change(act: () => Promise<unknown>): Promise<void> {
+    const { namespace, name } = this.#cluster;
+    await kubectl('annotate', 'statefulset', '-n', namespace, name, `${annotations.podSpread}-`);
+    await this.#findings.duringChange(act);
   }
 
   /** Call this before the cluster shrinks. A shard that returns would replace a forgotten copy. */
@@ -198,9 +209,8 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
   async #untilSettled(endedIncarnations: readonly string[] = []): Promise<void> {
     await waitSlowly('the cluster is complete', () => this.#isComplete(endedIncarnations));
     const pods = await this.#pods();
-    this.#processes = pods.flatMap((pod) => {
-      const isRunning = pod.status.containerStatuses?.[0]?.ready && !pod.metadata.deletionTimestamp;
-      return isRunning ? { name: pod.metadata.name, pid: processOf(pod) } : [];
+    this.#processes = pods.filter(isRunning).map((pod) => {
+      return { name: pod.metadata.name, pid: processOf(pod) };
     });
     for (const { metadata, status } of pods) {
       const restarts = status.containerStatuses?.[0]?.restartCount ?? 0;
@@ -227,9 +237,12 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
     });
     if (unfinished !== undefined) return unfinished.message;
     const pods = await this.#pods();
-    const ready = pods.filter((pod) => pod.status.containerStatuses?.[0]?.ready);
+    const ready = pods.filter(isRunning);
     const isAll = pods.length === this.#nodesNow && ready.length === pods.length;
-    return isAll || `${ready.length} of ${pods.length} pods are ready`;
+    if (!isAll) return `${ready.length} of ${pods.length} pods are ready`;
+    const usedHosts = new Set(pods.map(({ spec }) => spec.nodeName));
+    const isSpread = usedHosts.size === Math.min(pods.length, hosts.length);
+    return isSpread || `the pods are only on ${[...usedHosts].join(' and ')}`;
   }
 
   #pods(): Promise<readonly Pod[]> {
@@ -241,6 +254,10 @@ export class SoakedPods implements SoakedCluster<FaultKind> {
     const patch = JSON.stringify({ spec });
     await kubectl('patch', 'rdb', '-n', namespace, name, '--type=merge', '-p', patch);
   }
+}
+
+function isRunning({ metadata, status }: Pod): boolean {
+  return status.containerStatuses?.[0]?.ready === true && !metadata.deletionTimestamp;
 }
 
 /** Pauses between the attempts, because kubectl takes processor time from the nodes. */
