@@ -1470,7 +1470,9 @@ spec:
                         type: string
                         maxLength: 63
                     tolerations:
-                      description: Taints of Kubernetes nodes that the pods tolerate.
+                      description: Taints of Kubernetes nodes that the pods tolerate. Unless you list
+                        node.kubernetes.io/unreachable and node.kubernetes.io/not-ready, database pods
+                        tolerate these without a time limit.
                       type: array
                       maxItems: 64
                       x-kubernetes-list-type: atomic

@@ -16,6 +16,7 @@ export interface Pod {
   readonly spec: {
     readonly nodeName: string;
     readonly serviceAccountName: string;
+    readonly tolerations: readonly { readonly tolerationSeconds?: number }[];
     readonly containers: readonly {
       readonly ports?: readonly { readonly name?: string; readonly containerPort: number }[];
     }[];

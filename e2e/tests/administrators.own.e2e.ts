@@ -267,6 +267,16 @@ describe('administrators', function administrators() {
 
   it('read that a host is lost, and get its pod on another host after they confirm it', async () => {
     await makeCluster(namespace, 'lost', small);
+    // With a time limit, Kubernetes would delete the pods of all lost hosts at once.
+    await waitUntil('the pods tolerate an outage without a time limit', againMs, async () => {
+      const tolerations = (await nodePods(namespace, 'lost')).flatMap(
+        ({ spec }) => spec.tolerations,
+      );
+      const endless = tolerations.filter((one) => one.tolerationSeconds === undefined);
+      return (
+        (endless.length > 0 && endless.length === tolerations.length) || JSON.stringify(tolerations)
+      );
+    });
     const busy = (await operatorPods()).map(({ spec }) => spec.nodeName);
     const pods = await nodePods(namespace, 'lost');
     const pod = pods.find(({ spec }) => !busy.includes(spec.nodeName));

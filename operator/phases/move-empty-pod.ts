@@ -4,8 +4,8 @@
  */
 import { listCordonTaints } from '../hosts.ts';
 import { limits } from '../limits.ts';
-import { toleratesTaints } from '../plan/crowded-hosts.ts';
 import { nodesOnCordonedHosts } from '../plan/evacuations.ts';
+import { toleratesTaints } from '../plan/tolerations.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { confirmSurvival } from './confirm-survival.ts';
 import { canRecreatePod, recreatePod } from './recreate-pod.ts';
@@ -17,7 +17,7 @@ export async function moveEmptyPod(context: Context): Promise<void> {
   if (pod === undefined || !findings.isComplete) return;
   const host = context.hosts.get(pod.spec?.nodeName ?? '');
   // Kubernetes could start each new pod on the same host.
-  if (host === undefined || toleratesTaints(context, listCordonTaints(host))) return;
+  if (host === undefined || toleratesTaints(context.cluster, listCordonTaints(host))) return;
   const { name, uid } = pod.metadata;
   const sinceMs = tools.history.firstNoticedMs(`${uid} is empty`, nowMs);
   const leftMs = sinceMs + limits.emptyPodSparedMs - nowMs;

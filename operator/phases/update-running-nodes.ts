@@ -1,6 +1,7 @@
 /**
  * Updates running nodes without a restart. Writes their host and zone into their Leases, since pods
- * can't see these. Patches labels and annotations of spec.podMetadata onto the pods.
+ * can't see these. Patches labels and annotations of spec.podMetadata onto the pods, and keeps
+ * Kubernetes from deleting them during an outage of their hosts.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { annotationNames } from '@r-db/proto/leases.ts';
@@ -11,12 +12,13 @@ import { mergeTexts, parseMetadataNames } from '../metadata-names.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
-import { isTerminating } from '../plan/pod-health.ts';
+import { isReady, isTerminating } from '../plan/pod-health.ts';
+import { withoutOutageLimits } from '../plan/tolerations.ts';
 import type { Context } from '../reconcile-context.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 
 export async function updateRunningNodes(context: Context): Promise<void> {
-  const { observed, findings } = context;
+  const { observed, findings, cluster } = context;
   await eachBounded(observed.nodes, limits.requestsAtOnce, (node) =>
     updateNodeLease(context, node),
   );
@@ -24,7 +26,9 @@ export async function updateRunningNodes(context: Context): Promise<void> {
   if (template === undefined || statefulSet === undefined) return;
   await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ pod }) => {
     if (pod === undefined || isTerminating(pod)) return;
-    const changed = withMetadata(pod, template);
+    // While a pod starts, this write would often conflict with those of the kubelet.
+    const tolerant = isReady(pod) ? withoutOutageLimits(pod, cluster) : undefined;
+    const changed = withMetadata(tolerant ?? pod, template) ?? tolerant;
     if (changed === undefined) return;
     await tryWrite(context, changed, () => context.tools.api.replace(resourceTypes.Pod, changed));
   });

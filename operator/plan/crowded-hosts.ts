@@ -3,13 +3,14 @@
  * and Kubernetes never moves them back. Two copies of a shard can then be lost with one host.
  */
 import type { JsonObject } from '../canonical-json.ts';
-import type { Host, Taint } from '../hosts.ts';
+import type { Host } from '../hosts.ts';
 import { limits } from '../limits.ts';
 import { type ObservedNode, stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { matchesNodeAffinity } from './node-affinity.ts';
 import { readSpreadAttempts, type SpreadAttempts } from './spread-attempts.ts';
+import { toleratesTaints } from './tolerations.ts';
 
 export interface CrowdedPod {
   readonly node: ObservedNode;
@@ -101,34 +102,6 @@ function canRunPods(host: Host, context: Context): boolean {
     !isCordoned &&
     Object.entries(nodeSelector).every(([name, value]) => labels[name] === value) &&
     matchesNodeAffinity(host, affinity) &&
-    toleratesTaints(context, taints)
-  );
-}
-
-/** True if these taints don't keep new pods of the cluster from a host. */
-export function toleratesTaints({ cluster }: Context, taints: readonly Taint[]): boolean {
-  const { tolerations = [] } = cluster.spec.scheduling ?? {};
-  return taints.every(
-    (taint) =>
-      taint.effect === 'PreferNoSchedule' ||
-      tolerations.some((toleration) => tolerates(toleration as Toleration, taint)),
-  );
-}
-
-interface Toleration {
-  readonly key?: string;
-  readonly operator?: string;
-  readonly value?: string;
-  readonly effect?: string;
-}
-
-function tolerates(
-  { key = '', operator, value = '', effect = '' }: Toleration,
-  taint: Taint,
-): boolean {
-  return (
-    (key === '' || key === taint.key) &&
-    (effect === '' || effect === taint.effect) &&
-    (operator === 'Exists' || value === (taint.value ?? ''))
+    toleratesTaints(context.cluster, taints)
   );
 }
