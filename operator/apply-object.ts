@@ -7,7 +7,7 @@ import { canonicalJson, containsJson, type Json } from './canonical-json.ts';
 import { annotationOf, controllerOf, type KubernetesObject, keyOf } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { mergeTexts, parseMetadataNames } from './metadata-names.ts';
-import { type ApiError, type Deletion, isApiError } from './object-api.ts';
+import { ApiError, type Deletion, isApiError } from './object-api.ts';
 import { annotations } from './object-names.ts';
 import { isOwn } from './observe-cluster.ts';
 import { crdKind } from './rdbcluster.ts';
@@ -74,11 +74,19 @@ const frozenAdvice =
 /**
  * Begins a series of similar writes. The returned function is false after too many refusals from now on.
  * The reconcile is then blocked, so a later one retries the omitted writes.
+ *
+ * The function throws ApiError once the cluster is deleted. Kubernetes then removes each new object,
+ * so no quota would end the series.
  */
-export function limitRefusals({ findings }: Context): () => boolean {
+export function beginWriteSeries(context: Context): () => Promise<boolean> {
+  const { findings, cluster } = context;
   const count = () => findings.forbidden.length + findings.rejected.length;
   const before = count();
-  return () => count() - before < limits.similarRefusalsMax;
+  return async () => {
+    if (count() - before >= limits.similarRefusalsMax) return false;
+    if (!(await context.isClusterDeleted())) return true;
+    throw new ApiError('NotFound', `${crdKind} ${cluster.metadata.name} was deleted`);
+  };
 }
 
 /** Deletes an object if this cluster owns it and nobody is deleting it. */

@@ -102,6 +102,8 @@ export interface Context {
   readonly figures: Figures | undefined;
   readonly nowMs: number;
   readonly findings: Findings;
+  /** Whether somebody has deleted the cluster since the reconcile began. Reads the cache. */
+  isClusterDeleted(): Promise<boolean>;
 }
 
 export interface Scaling {

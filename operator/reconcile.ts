@@ -125,6 +125,11 @@ export async function reconcile(
     figures,
     nowMs,
     findings: newFindings(),
+    isClusterDeleted: async () => {
+      const { uid, deletionTimestamp } =
+        (await view.get(resourceTypes.RDbCluster, key))?.metadata ?? {};
+      return uid !== cluster.metadata.uid || deletionTimestamp !== undefined;
+    },
   };
   recordHistory(context);
   await runPhases(context, view, failures);

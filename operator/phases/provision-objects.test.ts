@@ -1,4 +1,6 @@
+import { rejects } from 'node:assert/strict';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import type { FakeObject } from '@r-db/kubernetes/testing/fake-objects.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { defaultSpec, World } from '../testing/world.ts';
@@ -33,6 +35,20 @@ describe('the objects of many nodes and shards', () => {
       expect(world.reasonOf('Degraded')).to.equal('Forbidden');
       expect((await world.reconcile()).kind).to.equal('done');
       expect(world.list(resourceTypes[kind]).length).to.be.above(many);
+    });
+
+    it(`are not all requested if the cluster is deleted at the third ${kind}`, async () => {
+      world.create({ nodes: many, service });
+      const cluster = world.cluster as unknown as FakeObject;
+      let attempts = 0;
+      world.api.setFault(({ verb, resource }) => {
+        if (verb !== 'create' || resource.kind !== kind) return undefined;
+        if (++attempts === 3) world.api.objects.delete(resourceTypes.RDbCluster, cluster);
+        return undefined;
+      });
+      await rejects(world.reconcile(), /RDbCluster demo was deleted/);
+      expect(attempts).to.be.within(3, many / 2);
+      expect((await world.reconcile()).kind).to.equal('gone');
     });
   }
 

@@ -9,9 +9,9 @@ import { leaseLabels, nodeLeaseName, parseShardLease, shardLeaseName } from '@r-
 import { shardsMax } from '@r-db/proto/limits.ts';
 import {
   applyObject,
+  beginWriteSeries,
   deleteOwnObject,
   isUpToDate,
-  limitRefusals,
   recordRefusal,
 } from '../apply-object.ts';
 import { containsJson } from '../canonical-json.ts';
@@ -172,10 +172,10 @@ async function ensureExternalServices(context: Context): Promise<void> {
   // A full quota must not keep changes from the Services that exist.
   const series = Map.groupBy(wanted, ({ name }) => observed.externalServices.has(name));
   for (const services of series.values()) {
-    const mayWrite = limitRefusals(context);
+    const mayWrite = beginWriteSeries(context);
     await eachBounded(services, 1, async ({ name, build }) => {
       const known = observed.externalServices.get(name);
-      if (mayWrite()) await applyObject(context, resourceTypes.Service, build(), known);
+      if (await mayWrite()) await applyObject(context, resourceTypes.Service, build(), known);
     });
   }
   const names = new Set(wanted.map(({ name }) => name));
@@ -205,7 +205,7 @@ async function ensureLeases(context: Context): Promise<void> {
   const { cluster, observed, findings, tools } = context;
   const { name } = cluster.metadata;
   const work: (() => Promise<void>)[] = [];
-  const mayCreate = limitRefusals(context);
+  const mayCreate = beginWriteSeries(context);
   const ensureLease = async (
     lease: string,
     kind: LeaseKind,
@@ -213,7 +213,7 @@ async function ensureLeases(context: Context): Promise<void> {
     fresh: () => NewLease,
   ) => {
     if (known !== undefined) await ensureLabels(context, lease, kind, known as KubernetesObject);
-    else if (mayCreate()) await createLease(context, kind, fresh());
+    else if (await mayCreate()) await createLease(context, kind, fresh());
   };
   for (const { ordinal, lease } of observed.nodes) {
     const leaseName = nodeLeaseName(name, ordinal);

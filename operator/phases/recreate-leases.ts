@@ -8,7 +8,7 @@ import { LeaseStoreError } from '@r-db/leases/lease-store-error.ts';
 import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import type { ShardLeaseContent } from '@r-db/proto/leases.ts';
 import type { NodeReplicas, ReplicaState } from '@r-db/proto/node-replicas.ts';
-import { limitRefusals, recordRefusal } from '../apply-object.ts';
+import { beginWriteSeries, recordRefusal } from '../apply-object.ts';
 import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import { firstUnusedShard, type ObservedNode, wantedLastSlots } from '../observe-cluster.ts';
@@ -51,7 +51,7 @@ export async function recreateLeases(context: Context): Promise<void> {
   // A new node must know all later shards before it creates a copy (rule: range-from-old-leases).
   const hasSplits = observed.splits.length > 0;
   if (hasSplits) shards.sort((a, b) => b - a);
-  const mayCreate = limitRefusals(context);
+  const mayCreate = beginWriteSeries(context);
   await eachBounded(shards, hasSplits ? 1 : limits.requestsAtOnce, async (shard) => {
     const names = possibleHolders(context, shard, [...answers.values()]);
     const missing = observed.nodes.filter(
@@ -148,7 +148,7 @@ async function recreateLease(
   shard: number,
   planned: readonly string[],
   replies: readonly (NodeReplicas | undefined)[],
-  mayCreate: () => boolean,
+  mayCreate: () => Promise<boolean>,
 ): Promise<void> {
   const { cluster, tools, findings, acceptance, observed } = context;
   const split = observed.splits[shard - cluster.spec.shards];
@@ -181,7 +181,7 @@ async function recreateLease(
     findings.heldShards.add(shard);
     return;
   }
-  if (!mayCreate()) return;
+  if (!(await mayCreate())) return;
   const { epoch, generation, leader, inSync, splitEpoch } = recreated;
   // Keep all nodes with data assigned, the leader first. The next reconcile corrects the number of
   // copies.
