@@ -32,6 +32,24 @@ describe('the parts of a value', () => {
     for (const { elements } of parts) expect(elements.length).to.be.at.most(partElementsMax);
   });
 
+  it('are never empty, so that a key without elements is skipped as in Redis', async () => {
+    const ziplist = stringOf(Buffer.from('0b0000000a0000000000ff', 'hex'));
+    const listpack = stringOf(Buffer.from('070000000000ff', 'hex'));
+    const emptyValues = [
+      [[1, 2, 3, 4, 5, 14, 18, 22], lengthOf(0)],
+      [[10, 12, 13], ziplist],
+      [[11], stringOf(Buffer.from(Int32Array.of(2, 0).buffer))],
+      [[14], Buffer.concat([lengthOf(1), ziplist])],
+      [[16, 17, 20], listpack],
+      [[18], Buffer.concat([lengthOf(1), lengthOf(2), listpack])],
+    ] as const;
+    for (const [rdbTypes, value] of emptyValues) {
+      for (const rdbType of rdbTypes) {
+        expect(await partsOf(rdbType, value), `type ${rdbType}`).to.deep.equal([]);
+      }
+    }
+  });
+
   it('keep a score that is no number, so that the cluster refuses it', async () => {
     const score = Buffer.from(Float64Array.of(Number.NaN).buffer);
     const [part] = await partsOf(

@@ -127,7 +127,8 @@ export async function readValue(
     if (part.elements.includes(skippedElement)) {
       refused = { reason: 'an element is longer than 64 MiB' };
     }
-    if (refused !== undefined) return;
+    // Faults of older versions of Redis have left collections without elements.
+    if (refused !== undefined || part.elements.length === 0) return;
     for (const short of shortParts(part)) await emit(short);
   };
   const encoding = encodings[rdbType];
