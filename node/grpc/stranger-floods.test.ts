@@ -3,15 +3,12 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { UserReader } from '../access/read-users.ts';
-import { UserDirectory } from '../access/user-directory.ts';
-import { startGrpcHarness } from './testing/grpc-harness.ts';
+import { makePasswordUsers, startGrpcHarness } from './testing/grpc-harness.ts';
 import { beginCall, frame, headersOf } from './testing/http2-frames.ts';
 import { MemoryEngine } from './testing/memory-engine.ts';
 
 function startWithPassword() {
-  const settings = { users: '[]', password: 'secret', passwordsDirectory: undefined };
-  const users = new UserDirectory(new UserReader().read(settings, new Map()).table);
+  const users = makePasswordUsers('secret');
   return startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine(), { users });
 }
 

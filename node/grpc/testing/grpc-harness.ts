@@ -11,6 +11,7 @@ import { Status } from '@r-db/proto/generated/google/rpc/status.ts';
 import { ClusterClient } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { KeyValueClient } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { shardToSlots } from '@r-db/proto/slots.ts';
+import { UserReader } from '../../access/read-users.ts';
 import { UserDirectory } from '../../access/user-directory.ts';
 import type { Engine } from '../../engine/types.ts';
 import { Batches } from '../../replication/batches.ts';
@@ -155,6 +156,12 @@ export async function startGrpcHarness(
       await server.close(0);
     },
   };
+}
+
+/** Returns the option `users` of a server that requires this password of the user `default`. */
+export function makePasswordUsers(password: string): UserDirectory {
+  const settings = { users: '[]', password, passwordsDirectory: undefined };
+  return new UserDirectory(new UserReader().read(settings, new Map()).table);
 }
 
 /** Returns the topology of a cluster. `leaders[i % length]` leads shard i. */

@@ -9,12 +9,10 @@ import { connect as connectTls } from 'node:tls';
 import { Metadata } from '@grpc/grpc-js';
 import { GetRequest, SetRequest } from '@r-db/proto/generated/rdb/v1/key_value.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
-import { UserReader } from '../../access/read-users.ts';
-import { UserDirectory } from '../../access/user-directory.ts';
 import { collectGarbage } from '../../runtime/process-memory.ts';
 import { makeAuthority } from '../../server/testing/make-certificate.ts';
 import { endedSessionMs, keepaliveMs, keepaliveTimeoutMs } from '../limits.ts';
-import { startGrpcHarness } from './grpc-harness.ts';
+import { makePasswordUsers, startGrpcHarness } from './grpc-harness.ts';
 import { acknowledgement, beginConnection, frame } from './http2-frames.ts';
 import { MemoryEngine } from './memory-engine.ts';
 import { longKey, RandomFrames } from './random-frames.ts';
@@ -27,12 +25,11 @@ const connectionsPerCollection = 250;
 const patienceMs = keepaliveMs + keepaliveTimeoutMs + endedSessionMs + 10_000;
 
 const authorization = `Basic ${btoa('default:secret')}`;
-const settings = { users: '[]', password: 'secret', passwordsDirectory: undefined };
 const engine = new MemoryEngine({ shards: 1 });
 engine.leadAll();
 const harness = await startGrpcHarness(engine.asEngine(), {
   connectionsMax: 1_000,
-  users: new UserDirectory(new UserReader().read(settings, new Map()).table),
+  users: makePasswordUsers('secret'),
   certificates: {
     ...makeAuthority().issue('node'),
     ...{ authorities: undefined, clients: 'None', acceptsPlain: true },
