@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -7,6 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
+import { runTestProgram } from '../server/testing/run-program.ts';
 import { limits } from './limits.ts';
 import { StreamSocket } from './stream-socket.ts';
 import { connectForRecords, updateKeys } from './testing/tls-records.ts';
@@ -26,11 +26,7 @@ describe('an accepted TLS connection', () => {
 
   it('does not crash the process if it ends inside of OpenSSL, after its TCP socket', () => {
     const program = `${import.meta.dirname}/testing/close-both-sockets.ts`;
-    // The C library then overwrites freed memory.
-    const env = { ...process.env, MALLOC_PERTURB_: '165' };
-    const options = { env, timeout: 25_000, encoding: 'utf8' } as const;
-    const { status, signal, stderr } = spawnSync(process.execPath, [program], options);
-    expect({ status, signal }, stderr).to.deep.equal({ status: 0, signal: null });
+    runTestProgram(program, { timeoutMs: 25_000 });
   });
 
   it('ends at the first record of a second handshake of TLS 1.2', async () => {
