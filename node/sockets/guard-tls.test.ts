@@ -24,10 +24,17 @@ describe('an accepted TLS connection', () => {
     expect(await staysOpen((secret) => updateKeys(secret, count))).to.equal(false);
   });
 
-  it('does not crash the process if it ends inside of OpenSSL, after its TCP socket', () => {
-    const program = `${import.meta.dirname}/testing/close-both-sockets.ts`;
-    runTestProgram(program, { timeoutMs: 25_000 });
-  });
+  for (const [message, version, events] of [
+    ['KeyUpdate', '1.3', ['data']],
+    ['HelloRequest', '1.2', ['data', 'ERR_TLS_RENEGOTIATION_DISABLED']],
+    ['ClientHello', '1.2', ['data', 'ERR_TLS_RENEGOTIATION_DISABLED']],
+  ] as const) {
+    it(`does not crash if ${message} of TLS ${version} ends it after its TCP socket`, () => {
+      const program = `${import.meta.dirname}/testing/close-both-sockets.ts`;
+      const output = runTestProgram(program, { words: [message], timeoutMs: 25_000 });
+      expect(JSON.parse(output)).to.deep.equal({ None: events, Optional: events });
+    });
+  }
 
   it('ends at the first record of a second handshake of TLS 1.2', async () => {
     const acceptor = new TlsAcceptor({ ...certificates, clients: 'None' });

@@ -2,7 +2,7 @@
 import { createCipheriv } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expandLabel } from '@r-db/tls/record-keys.ts';
 
 /** The connection must use this cipher suite. */
@@ -33,17 +33,30 @@ export function updateKeys(secret: Buffer, count: number, sequence = 0): Buffer 
 
 /** Makes a handshake with a local port. The caller then writes its own records to `plain`, and finally destroys it. */
 export function connectForRecords(port: number): { plain: Socket; secret: Promise<Buffer> } {
-  const plain = connect(port, '127.0.0.1');
-  const wire = new Duplex({ read: () => {}, write: (bytes, _, done) => plain.write(bytes, done) });
-  const client = connectTls({ socket: wire, rejectUnauthorized: false, ciphers: cipherSuite });
-  plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
-  plain.on('close', () => client.destroy());
+  const { plain, client } = connectThroughWire(port, { ciphers: cipherSuite });
   const secret = new Promise<Buffer>((resolve) => {
     client.on('keylog', (line) => {
       const [label, , hex = ''] = String(line).trim().split(' ');
       if (label === 'CLIENT_TRAFFIC_SECRET_0') resolve(Buffer.from(hex, 'hex'));
     });
   });
-  client.on('error', () => {});
   return { plain, secret };
+}
+
+/** Begins a handshake whose bytes pass through JavaScript, so that the caller can also use the TCP socket. */
+export function connectThroughWire(port: number, options: ConnectionOptions) {
+  const plain = connect(port, '127.0.0.1');
+  const { promise: firstWrite, resolve: onWrite } = Promise.withResolvers<Buffer>();
+  const wire = new Duplex({
+    read() {},
+    write(bytes, _, done) {
+      onWrite(bytes);
+      plain.write(bytes, done);
+    },
+  });
+  const client = connectTls({ socket: wire, rejectUnauthorized: false, ...options });
+  plain.on('data', (bytes) => wire.push(bytes)).on('error', () => {});
+  plain.on('close', () => client.destroy());
+  client.on('error', () => {});
+  return { plain, client, firstWrite };
 }
