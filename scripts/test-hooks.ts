@@ -3,6 +3,7 @@ import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { config } from 'chai';
+import fc from 'fast-check';
 import { engineFile, isCurrent } from '../node/engine/source-time.ts';
 
 const cacheDirectory = join(import.meta.dirname, '../node_modules/.cache/node-compile');
@@ -16,6 +17,9 @@ if (process.env['NODE_V8_COVERAGE'] === undefined) {
 
 // The proxies of chai take most of the time of an assertion. They only find misspelled words, as the type check does.
 config.useProxy = false;
+
+// By default, fast-check ends random lists at about 10 elements, even if their `maxLength` is higher.
+fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true });
 
 /** Resources that a test file must close. */
 const kept = /^(TCP|TLS|Pipe|Process|MessagePort|Worker|UDP|FSEvent|StatWatcher)/;
@@ -35,10 +39,9 @@ function describeHeld(): string {
 }
 
 /** Repeats a failed run of property tests (docs/debugging.md). */
-async function repeatProperties(): Promise<void> {
+function repeatProperties(): void {
   const { PROPERTY_SEED: seed, PROPERTY_PATH: path } = process.env;
   if (seed === undefined) return;
-  const { default: fc } = await import('fast-check');
   const run = path === undefined ? { seed: Number(seed) } : { seed: Number(seed), path };
   fc.configureGlobal({ ...fc.readConfigureGlobal(), ...run });
 }
@@ -80,8 +83,8 @@ export function mochaGlobalTeardown(): void {
 let before = 0;
 
 export const mochaHooks = {
-  async beforeAll(): Promise<void> {
-    await repeatProperties();
+  beforeAll(): void {
+    repeatProperties();
     before = held().length;
   },
 
