@@ -31,6 +31,15 @@ function runCommand(harness: Harness, command: readonly string[], nowMs: number)
   return found;
 }
 
+/** No reply of the random commands shows whether a write has kept the expiry of its key. */
+function expectSameExpiries(harness: Harness, model: CollectionModel, nowMs: number): void {
+  for (const [key, { expireAtMs }] of model.keys) {
+    if (expireAtMs <= nowMs) continue;
+    const expected = Number.isFinite(expireAtMs) ? expireAtMs : -1;
+    expect(runCommand(harness, ['PEXPIRETIME', key], nowMs), key).to.equal(expected);
+  }
+}
+
 const action = fc.oneof(
   { weight: 12, arbitrary: collectionCommand },
   { weight: 1, arbitrary: fc.constantFrom('sweep', 'compact', 'wait') },
@@ -52,6 +61,7 @@ describe('large hashes and sets', function () {
           else if (one === 'compact') compactWhole(harness);
           else if (one === 'sweep') harness.engine.sweep([0], 2, nowMs);
           else model.check(one as string[], runCommand(harness, one as string[], nowMs), nowMs);
+          expectSameExpiries(harness, model, nowMs);
         }
         const live = model.liveKeys(nowMs);
         sweepAll(harness, nowMs);

@@ -28,6 +28,7 @@ function compare(harness: Harness, steps: readonly Step[]): void {
     const bytes = Buffer.concat(commands.map((words) => frame(...words)));
     const expected = commands.map((words) => model.run(words, nowMs)).join('');
     expect(runBytes(harness, bytes, nowMs).text).to.equal(expected);
+    expectSameKeys(harness, model, nowMs);
     if (!sweep) continue;
     harness.engine.sweep([0, 1, 2, 3], 5, nowMs);
     compressWhole(harness);
@@ -40,6 +41,18 @@ function compare(harness: Harness, steps: readonly Step[]): void {
   let stored = 0;
   for (let shard = 0; shard < 4; shard++) stored += harness.engine.shardStatistics(shard).keys;
   expect(stored).to.equal(live.length);
+}
+
+/** The reply of a write doesn't show what it has stored, and few random commands read that later. */
+function expectSameKeys(harness: Harness, model: Model, nowMs: number): void {
+  for (const [key, { expireAtMs }] of model.entries) {
+    // Expired keys stay untouched, so that the random commands still meet them.
+    if (expireAtMs !== undefined && expireAtMs <= BigInt(nowMs)) continue;
+    for (const name of ['GET', 'PEXPIRETIME']) {
+      const { text } = runBytes(harness, frame(name, key), nowMs);
+      expect(text, `${name} ${key}`).to.equal(model.run([name, key], nowMs));
+    }
+  }
 }
 
 describe('the engine compared with a simple model', function () {
