@@ -145,7 +145,8 @@ describe('a node with a million keys', function () {
       names.push(...subcommands.map((line) => `${container} ${line.split(' ')[0]}`));
     }
     const examples = { ...expensiveCommands, ...finalCommands };
-    expect(Object.keys(examples)).to.have.members(names);
+    // Sorted lists keep the reported difference short.
+    expect(Object.keys(examples).sort()).to.deep.equal(names.sort());
   });
 
   it('is not held up by messages for thousands of subscribers', async () => {
