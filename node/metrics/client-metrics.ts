@@ -66,7 +66,7 @@ export const clientMetrics: readonly MetricDefinition[] = [
   },
   threadCounter('slowConsumers', {
     name: 'rdb_slow_consumers_total',
-    help: 'Connections that were closed because their client did not read its replies, or filled the buffers of the kernel.',
+    help: 'Connections that were closed because their client did not read its replies, or filled the buffers of the kernel. It also counts each gRPC call that was reset because its client sent or read too slowly.',
   }),
   threadCounter('slowSenders', {
     name: 'rdb_slow_senders_total',
