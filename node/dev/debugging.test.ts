@@ -182,9 +182,10 @@ describe('docs/debugging.md', function () {
 
   it('repeats a property test', async () => {
     const command =
-      "PROPERTY_SEED=42 PROPERTY_PATH=7:1 npx mocha --no-parallel proto/leases.test.ts --grep 'as they were written'";
+      "PROPERTY_SEED=42 PROPERTY_PATH=7:1 npx mocha --no-parallel proto/leases.test.ts --grep 'of a shard survive'";
     const unchanged = start(command);
     expect(await unchanged.ended, unchanged.output.text).to.equal(0);
+    expect(unchanged.output.text).to.contain('1 passing');
     // Inside the repository, so that it finds the packages.
     const build = join(import.meta.dirname, 'build');
     const file = join(build, `property-${process.pid}.ts`);
@@ -192,7 +193,7 @@ describe('docs/debugging.md', function () {
     writeFileSync(
       file,
       `import fc from 'fast-check';
-it('as they were written', () => fc.assert(fc.property(fc.nat(), (n) => n < 1_000)));\n`,
+it('of a shard survive', () => fc.assert(fc.property(fc.nat(), (n) => n < 1_000)));\n`,
     );
     try {
       const failure = async (replacements: Record<string, string>): Promise<string> => {
