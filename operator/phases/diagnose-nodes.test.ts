@@ -1,6 +1,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { World } from '../testing/world.ts';
 
@@ -273,6 +274,31 @@ describe('the reason why a node is not ready', () => {
     );
     expect(world.eventReasons()).to.include('HostsLost');
   });
+
+  for (const [containers, readinessGates, reason] of [
+    ['True', undefined, 'HostsLost'],
+    ['True', [{ conditionType: 'balancer' }], 'NodesUnhealthy'],
+    ['False', undefined, 'NodesUnhealthy'],
+  ] as const) {
+    const gate = readinessGates === undefined ? 'no' : 'a';
+    it(`is ${reason} for an unknown host, ContainersReady ${containers} and ${gate} gate`, async () => {
+      world.kubernetes.listHosts = () => [];
+      world.create({ replicationFactor: 3 });
+      await world.settle();
+      const lastTransitionTime = new Date(world.nowMs()).toISOString();
+      const conditions = [
+        { type: 'Ready', status: 'False', lastTransitionTime },
+        { type: 'ContainersReady', status: containers, lastTransitionTime },
+      ];
+      const editPod = (change: (pod: KubernetesObject) => object, subresource?: 'status') =>
+        world.edit(resourceTypes.Pod, 'demo-1', (pod) => ({ ...pod, ...change(pod) }), subresource);
+      editPod(({ spec }) => ({ spec: { ...spec, readinessGates } }));
+      editPod(({ status }) => ({ status: { ...status, conditions } }), 'status');
+      world.offsetMs += limits.unhealthyAfterMs;
+      await world.reconcile();
+      expect(world.reasonOf('Degraded')).to.equal(reason);
+    });
+  }
 
   it('is a lost host if a pod does not end and the operator may not read hosts', async () => {
     world.kubernetes.listHosts = () => [];

@@ -18,7 +18,7 @@ import { eachBounded, isApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
-import { isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
+import { isMarkedUnready, isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
 import { startPatienceMs } from '../plan/start-progress.ts';
 import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
@@ -137,9 +137,9 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   const state = context.hosts.get(host ?? '');
   const { text, uncertain, isOverdue = false, recheckInMs } = podFault(pod, nowMs);
   requestRecheck(findings, recheckInMs);
-  // If the operator may not read Kubernetes nodes, a pod that does not end is the only sign of a
-  // lost host.
-  if (host !== undefined && (state?.isLost ?? isOverdue)) {
+  // If the operator may not read Kubernetes nodes, only the pod shows that its host is lost.
+  const seemsLost = isOverdue || (uncertain === 'late' && isMarkedUnready(pod));
+  if (host !== undefined && (state?.isLost ?? seemsLost)) {
     const since = state === undefined ? '' : ` since ${timeText(state.sinceMs)}`;
     return { reason: 'HostsLost', text: hostText(host, since) };
   }

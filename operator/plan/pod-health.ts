@@ -81,6 +81,15 @@ export function isTerminating(pod: Pod): boolean {
   return pod.metadata.deletionTimestamp !== undefined;
 }
 
+/**
+ * True if the control plane has overruled the last report of the kubelet, as it does for a lost host.
+ * It only changes the condition Ready. A readiness gate can cause the same difference.
+ */
+export function isMarkedUnready(pod: Pod): boolean {
+  const hasGates = pod.spec?.['readinessGates'] !== undefined;
+  return !hasGates && !passesProbe(pod) && conditionOf(pod, 'ContainersReady')?.status === 'True';
+}
+
 /** Why a node is not ready, and the matching reason of the condition Degraded. */
 export interface NodeFault {
   readonly reason: 'PodsNotCreated' | 'HostsLost' | 'NodesUnhealthy';
