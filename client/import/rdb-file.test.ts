@@ -57,6 +57,13 @@ describe('RDB files', () => {
     }
   });
 
+  it('lack the collections without elements, so that no report counts them', async () => {
+    const emptySet = '\x02\x01s\x00';
+    const emptyString = '\x00\x01e\x00';
+    const data = Buffer.from(`REDIS0004${emptySet}${emptyString}\xff`, 'latin1');
+    expect([...(await readAll(data)).keys()]).to.deep.equal(['0:e']);
+  });
+
   it('can arrive in chunks of any length', async () => {
     const data = readFile('redis-8.8');
     const expected = await readAll(data);

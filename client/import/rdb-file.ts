@@ -17,7 +17,7 @@ export interface KeyPart extends ValuePart, RdbKey {}
 
 export interface RdbHandler {
   onPart(part: KeyPart): Promise<void> | void;
-  /** Called after the last part of a key. */
+  /** Called after the last part of a key. A collection without elements has neither call. */
   onKey(key: RdbKey): void;
   /** Called for a key that r_db can't store, possibly after some parts. `reason` has the form "a string is longer than 64 MiB". */
   onRefusedKey(key: RdbKey, reason: string): Promise<void> | void;
@@ -110,11 +110,13 @@ export async function readRdb(
       default: {
         const key = await readString(reader);
         const common = { database, key, expireAtMs };
-        const refused = await readValue(reader, { rdbType: code, isValkey }, (part) =>
-          handler.onPart({ ...part, ...common }),
-        );
-        if (refused === undefined) handler.onKey(common);
-        else await handler.onRefusedKey(common, refused.reason);
+        let hasParts = false;
+        const refused = await readValue(reader, { rdbType: code, isValkey }, (part) => {
+          hasParts = true;
+          return handler.onPart({ ...part, ...common });
+        });
+        if (refused !== undefined) await handler.onRefusedKey(common, refused.reason);
+        else if (hasParts) handler.onKey(common);
         expireAtMs = undefined;
       }
     }
