@@ -8,8 +8,8 @@
  * The phases run in this order: `provisionObjects`, `checkLeases`, `updateRunningNodes`,
  * `carryOutRequests`, `updateAssignments`, `recoverShards`, `reinstateReplicas`, `restartLostShards`,
  * `recreateLeases`, `replaceNextPod`, `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`,
- * `runBackups`, `runImports`, `reportStatus`. With `spec.hibernate`, only `hibernate` and the last
- * three run.
+ * `runBackups`, `runImports`, `removeOutageLimits`, `reportStatus`. With `spec.hibernate`, only
+ * `hibernate` and the last four run.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { recordEndedPods } from './ended-pods.ts';
@@ -34,6 +34,7 @@ import { ensureDisruptionBudget, provisionObjects } from './phases/provision-obj
 import { recoverShards } from './phases/recover-shards.ts';
 import { recreateLeases } from './phases/recreate-leases.ts';
 import { reinstateReplicas } from './phases/reinstate-replicas.ts';
+import { removeOutageLimits } from './phases/remove-outage-limits.ts';
 import { replaceNextPod } from './phases/replace-pods.ts';
 import { reportStatus } from './phases/report-status.ts';
 import { restartLostShards } from './phases/restart-lost-shards.ts';
@@ -138,6 +139,7 @@ export async function reconcile(
   for (const run of [runBackups, runImports]) {
     await run(context, view).catch((error: unknown) => errors.push(error));
   }
+  await removeOutageLimits(context, failures).catch((error: unknown) => errors.push(error));
   const status = await reportStatus(context);
   if (errors.length > 0) throw errors[0];
   const { findings } = context;

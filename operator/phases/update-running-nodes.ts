@@ -1,7 +1,6 @@
 /**
  * Updates running nodes without a restart. Writes their host and zone into their Leases, since pods
- * can't see these. Patches labels and annotations of spec.podMetadata onto the pods, and keeps
- * Kubernetes from deleting them during an outage of their hosts.
+ * can't see these. Patches labels and annotations of spec.podMetadata onto the pods.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { annotationNames } from '@r-db/proto/leases.ts';
@@ -12,13 +11,12 @@ import { mergeTexts, parseMetadataNames } from '../metadata-names.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
-import { isReady, isTerminating } from '../plan/pod-health.ts';
-import { withoutOutageLimits } from '../plan/tolerations.ts';
+import { isTerminating } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import type { PodTemplate } from '../specs/pod-template.ts';
 
 export async function updateRunningNodes(context: Context): Promise<void> {
-  const { observed, findings, cluster } = context;
+  const { observed, findings } = context;
   await eachBounded(observed.nodes, limits.requestsAtOnce, (node) =>
     updateNodeLease(context, node),
   );
@@ -26,9 +24,7 @@ export async function updateRunningNodes(context: Context): Promise<void> {
   if (template === undefined || statefulSet === undefined) return;
   await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ pod }) => {
     if (pod === undefined || isTerminating(pod)) return;
-    // While a pod starts, this write would often conflict with those of the kubelet.
-    const tolerant = isReady(pod) ? withoutOutageLimits(pod, cluster) : undefined;
-    const changed = withMetadata(tolerant ?? pod, template) ?? tolerant;
+    const changed = withMetadata(pod, template);
     if (changed === undefined) return;
     await tryWrite(context, changed, () => context.tools.api.replace(resourceTypes.Pod, changed));
   });

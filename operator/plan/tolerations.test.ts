@@ -1,7 +1,9 @@
+import { rejects } from 'node:assert/strict';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { JsonObject } from '../canonical-json.ts';
+import { limits } from '../limits.ts';
 import { World } from '../testing/world.ts';
 
 const toleration = (key: string) => ({ key, operator: 'Exists', effect: 'NoExecute' });
@@ -47,5 +49,63 @@ describe('the time that a pod tolerates an outage of its host', () => {
     const all = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 60 };
     world.create({ scheduling: { tolerations: [all] } });
     expect(await admit([all])).to.deep.equal([all]);
+  });
+
+  it('loses its limit while the spec is invalid', async () => {
+    world.create();
+    await world.settle();
+    world.editSpec({ replicationFactor: 5 });
+    expect(await admit([limited(unreachable)])).to.deep.equal([toleration(unreachable)]);
+    expect(world.reasonOf('ConfigurationValid')).to.equal('Invalid');
+  });
+
+  it('keeps its limit while the cluster is paused', async () => {
+    world.create();
+    await world.settle();
+    world.editSpec({ paused: true });
+    expect(await admit([limited(unreachable)])).to.deep.equal([limited(unreachable)]);
+  });
+
+  /** Gives the pod a limit, and answers each update that removes it with this status. */
+  async function protectLimit(code: number): Promise<void> {
+    world.create();
+    await world.settle();
+    world.api.setFault(({ verb, resource, name, body }) => {
+      const isUpdate = verb === 'update' && resource.kind === 'Pod' && name === 'demo-0';
+      const isRemoval = isUpdate && !JSON.stringify(body).includes('tolerationSeconds');
+      return isRemoval ? { code, message: 'the webhook objects' } : undefined;
+    });
+    world.edit(resourceTypes.Pod, 'demo-0', (before) => ({
+      ...before,
+      spec: { ...before.spec, tolerations: [limited(unreachable)] },
+    }));
+  }
+
+  it('delays no restart of lost shards while a webhook fails', async () => {
+    await protectLimit(500);
+    world.kubernetes.restartContainer('demo-1');
+    for (let failures = 0; failures <= limits.failuresUnreported + 1; failures++) {
+      await rejects(world.reconcile({ failures }), /the webhook objects/);
+      world.kubernetes.act();
+    }
+    expect(world.reasonOf('Available')).to.equal('ShardsLed');
+    expect(world.condition('Degraded')?.message).to.contain('the webhook objects');
+  });
+
+  for (const code of [400, 403]) {
+    it(`delays no label if a policy protects it with the status ${code}`, async () => {
+      await protectLimit(code);
+      world.editSpec({ podMetadata: { labels: { team: 'shop' } } });
+      await world.settle();
+      expect(pod().metadata.labels).to.include({ team: 'shop' });
+      expect(world.condition('Ready')?.message).to.match(
+        /scheduling\.tolerations.*webhook objects/,
+      );
+    });
+  }
+
+  it('is no fault if the pod has changed meanwhile', async () => {
+    await protectLimit(409);
+    expect((await world.reconcile()).kind).to.equal('done');
   });
 });
