@@ -22,6 +22,7 @@ describe('the recorded replies of Redis and Valkey', () => {
     const missing = commands.filter(
       ({ name, group }) => dataGroups.test(group) && !recorded.has(name),
     );
-    expect(missing.map(({ name }) => name)).to.have.members([...notRecorded]);
+    // Sorted lists keep the reported difference short.
+    expect(missing.map(({ name }) => name).sort()).to.deep.equal([...notRecorded].sort());
   });
 });
