@@ -200,6 +200,11 @@ export const limits = {
   /** Interval of retries to create pods. Each retry writes the StatefulSet and an Event. */
   podRetryMs: 15_000,
   /**
+   * Pause before the next removal of a pod's `tolerationSeconds`, if a webhook has restored them. The
+   * webhook can also change the pod, and then each write would cause the next one.
+   */
+  restoredLimitRetryMs: 300_000,
+  /**
    * Interval of recreating pods to spread them over hosts. If the scheduler chooses the same host
    * again, another pod is tried.
    */

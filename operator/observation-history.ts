@@ -230,6 +230,11 @@ export class ObservationHistory {
     return nowMs;
   }
 
+  /** Unlike `firstNoticedMs`, this records nothing. */
+  findNoticedMs(fact: string): number | undefined {
+    return this.#firstNoticedMs.get(fact);
+  }
+
   /**
    * Returns since when a subject has been in this state, as far as this operator has seen. Call this in
    * every state: after another one, the time begins again.

@@ -3,11 +3,12 @@
  * can reject this update of every pod. So it is a separate write, and follows all repairs.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { beginWriteSeries, recordRefusal } from '../apply-object.ts';
+import { recordRefusal } from '../apply-object.ts';
+import { namesText } from '../condition-format.ts';
 import { messageOf } from '../errors.ts';
 import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { eachBounded, isApiError } from '../object-api.ts';
+import { ApiError, eachBounded, isApiError } from '../object-api.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { withoutOutageLimits } from '../plan/tolerations.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -22,12 +23,14 @@ const refusalAdvice =
 export async function removeOutageLimits(context: Context, failures: number): Promise<void> {
   const { cluster, observed, findings } = context;
   if (cluster.spec.paused || observed.statefulSet === undefined) return;
-  const mayWrite = beginWriteSeries(context);
+  const refusals = new Map<string, ApiError>();
   try {
-    await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ pod }) => {
+    await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ name, pod }) => {
       // While a pod starts, this write would often conflict with those of the kubelet.
       const changed = pod && isReady(pod) ? withoutOutageLimits(pod, cluster) : undefined;
-      if (changed !== undefined && (await mayWrite())) await writeTolerations(context, changed);
+      if (changed === undefined || refusals.size >= limits.similarRefusalsMax) return;
+      const refusal = await writeTolerations(context, changed);
+      if (refusal !== undefined) refusals.set(name, refusal);
     });
   } catch (error) {
     if (isApiError(error) && failures >= limits.failuresUnreported) {
@@ -35,15 +38,29 @@ export async function removeOutageLimits(context: Context, failures: number): Pr
     }
     throw error;
   }
+  // One policy usually refuses all pods, so the message contains only the first reason.
+  const names = [...refusals.keys()].sort();
+  const first = refusals.get(names[0] ?? '');
+  if (first !== undefined) recordRefusal(context, `${refusalAdvice}. ${namesText(names)}`, first);
 }
 
-async function writeTolerations(context: Context, pod: Pod): Promise<void> {
-  try {
-    await context.tools.api.replace(resourceTypes.Pod, pod);
-  } catch (error) {
-    // An earlier phase can have changed or deleted the pod. Each change causes another reconcile.
-    if (isApiError(error, 'Conflict', 'NotFound')) return;
-    if (!isApiError(error, 'Forbidden', 'Invalid')) throw error;
-    recordRefusal(context, `${refusalAdvice}. Pod ${pod.metadata.name}`, error);
+/** Returns the refusal if the API server rejects the pod, or stores it with a limit again. */
+async function writeTolerations(context: Context, pod: Pod): Promise<ApiError | undefined> {
+  const { cluster, tools, nowMs } = context;
+  const fact = `${pod.metadata.uid} has its limit again`;
+  const restoredMs = tools.history.findNoticedMs(fact) ?? Number.NEGATIVE_INFINITY;
+  if (nowMs - restoredMs >= limits.restoredLimitRetryMs) {
+    tools.history.forgetFact(fact);
+    try {
+      const stored = (await tools.api.replace(resourceTypes.Pod, pod)) as Pod;
+      if (withoutOutageLimits(stored, cluster) === undefined) return undefined;
+    } catch (error) {
+      // An earlier phase can have changed or deleted the pod. Each change causes another reconcile.
+      if (isApiError(error, 'Conflict', 'NotFound')) return undefined;
+      if (isApiError(error, 'Forbidden', 'Invalid')) return error;
+      throw error;
+    }
+    tools.history.firstNoticedMs(fact, nowMs);
   }
+  return new ApiError('Invalid', 'a webhook or a policy restores tolerationSeconds');
 }

@@ -104,6 +104,32 @@ describe('the time that a pod tolerates an outage of its host', () => {
     });
   }
 
+  it('is reported, and retried only after a pause, if a webhook restores it', async () => {
+    world.create();
+    await world.settle();
+    const tolerations = [limited(unreachable)];
+    let writes = 0;
+    world.api.setFault(({ verb, resource, body }) => {
+      if (verb !== 'update' || resource.kind !== 'Pod') return undefined;
+      const { spec, metadata } = body as unknown as {
+        spec: object;
+        metadata: { annotations: object };
+      };
+      Object.assign(spec, { tolerations });
+      Object.assign(metadata.annotations, { stamp: String(++writes) });
+      return undefined;
+    });
+    expect(await admit(tolerations)).to.deep.equal(tolerations);
+    expect(writes).to.equal(1);
+    expect(world.reasonOf('ConfigurationValid')).to.equal('Rejected');
+    expect(world.condition('Ready')?.message).to.match(/demo-0: a webhook or a policy restores/);
+    world.api.setFault(() => undefined);
+    world.offsetMs += limits.restoredLimitRetryMs;
+    await world.settle();
+    expect(pod().spec?.['tolerations']).to.deep.equal([toleration(unreachable)]);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
   it('is no fault if the pod has changed meanwhile', async () => {
     await protectLimit(409);
     expect((await world.reconcile()).kind).to.equal('done');
