@@ -236,6 +236,24 @@ describe('the reason why a node is not ready', () => {
     );
   });
 
+  it('is no mount that failed before the node started', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    const timeNow = () => new Date(world.nowMs()).toISOString();
+    const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: timeNow() }];
+    world.kubernetes.warn({ kind: 'Pod', name: 'demo-2' }, 'FailedMount', 'not yet attached');
+    world.offsetMs += limits.podStartMs;
+    const containerStatuses = [{ name: 'node', state: { running: { startedAt: timeNow() } } }];
+    setStatus('demo-2', { phase: 'Pending', conditions, containerStatuses });
+    await world.reconcile();
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    world.offsetMs += limits.unhealthyAfterMs;
+    await world.reconcile();
+    expect(world.condition('Degraded')?.message).to.equal(
+      'demo-2: not ready for more than a minute',
+    );
+  });
+
   const startFaults = {
     FailedMount: {},
     ErrImagePull: {

@@ -18,7 +18,13 @@ import { eachBounded, isApiError } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import type { Observed, ObservedNode } from '../observe-cluster.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
-import { isMarkedUnready, isReady, type NodeFault, podFault } from '../plan/pod-health.ts';
+import {
+  isMarkedUnready,
+  isReady,
+  type NodeFault,
+  podFault,
+  runningSinceMs,
+} from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
 import { startPatienceMs } from '../plan/start-progress.ts';
 import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
@@ -169,13 +175,17 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   const made = Date.parse(pod.metadata.creationTimestamp ?? '') || 0;
   // During an image pull, ignore older warnings. They may come from a temporary failure.
   const sinceMs = uncertain === 'early' ? Math.max(made, nowMs - limits.warningFreshMs) : made;
-  const last = warnings.find(
-    ({ reason, lastMs }) =>
-      lastMs >= sinceMs && (reason !== 'FailedScheduling' || host === undefined),
-  );
+  const last = warnings.find((warning) => warning.lastMs >= sinceMs && !isObsolete(warning, pod));
   if (last === undefined && uncertain === 'early') return undefined;
   const why = last === undefined ? '' : `: ${last.reason}: ${last.message}`;
   return { reason: 'NodesUnhealthy', text: `${text}${why}` };
+}
+
+/** True if the pod has passed the step that failed. A container only starts with all of its volumes. */
+function isObsolete({ reason, lastMs }: EventWarning, pod: Pod): boolean {
+  if (reason === 'FailedScheduling') return pod.spec?.nodeName !== undefined;
+  const isAboutVolume = reason === 'FailedMount' || reason === 'FailedAttachVolume';
+  return isAboutVolume && lastMs <= (runningSinceMs(pod) ?? 0);
 }
 
 function hostText(host: string, since: string): string {

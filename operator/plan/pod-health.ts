@@ -61,6 +61,12 @@ export function isNodeCrashing(pod: Pod): boolean {
   return (container?.restartCount ?? 0) > 0 && !passesProbe(pod) && !isTerminating(pod);
 }
 
+/** Returns when the running container of the node has started, or undefined if it doesn't run. */
+export function runningSinceMs({ status }: Pod): number | undefined {
+  const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  return Date.parse(String(container?.state?.running?.['startedAt'])) || undefined;
+}
+
 /** Describes the restarts of the node in this pod, unless they are rare enough to be accidents. */
 export function describeCrashes({ status }: Pod): string | undefined {
   const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);
