@@ -1472,7 +1472,8 @@ spec:
                     tolerations:
                       description: Taints of Kubernetes nodes that the pods tolerate. Unless you list
                         node.kubernetes.io/unreachable and node.kubernetes.io/not-ready, database pods
-                        tolerate these without a time limit.
+                        tolerate these without a time limit. An entry without a key can cover both, and
+                        then keeps its limit.
                       type: array
                       maxItems: 64
                       x-kubernetes-list-type: atomic
