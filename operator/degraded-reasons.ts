@@ -119,4 +119,11 @@ export const degradedReasons = {
     meaning: 'The API server returns errors to the operator. Clients are not affected.',
     action: 'Check the API server. The operator retries.',
   },
+  TolerationsLimited: {
+    status: true,
+    meaning:
+      'The operator can not remove tolerationSeconds from pods. An outage of several hosts can then end all copies of a shard.',
+    action:
+      'Exempt the pods from the policy or webhook, or list the taints of lost hosts in scheduling.tolerations.',
+  },
 } as const satisfies Record<string, Reason>;

@@ -165,6 +165,8 @@ export interface Findings {
   awaitsRestore?: boolean;
   /** The RDbBackups of the cluster. */
   readonly backups: BackupFigures[];
+  /** Why pods keep their time limit for an outage of their hosts. This blocks nothing. */
+  keptLimits?: string;
   /** Errors of the API server that a retry may solve. */
   readonly apiErrors: string[];
   /** Shards without any copy that have not been restarted. */

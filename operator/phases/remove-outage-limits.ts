@@ -1,14 +1,14 @@
 /**
  * Keeps Kubernetes from deleting running pods during an outage of their hosts. Policies and webhooks
  * can reject this update of every pod. So it is a separate write, and follows all repairs.
+ * A refusal stops no other work, so it must not replace the reasons of conditions.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { recordRefusal } from '../apply-object.ts';
 import { namesText } from '../condition-format.ts';
 import { messageOf } from '../errors.ts';
 import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { ApiError, eachBounded, isApiError } from '../object-api.ts';
+import { eachBounded, isApiError } from '../object-api.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { withoutOutageLimits } from '../plan/tolerations.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -23,7 +23,7 @@ const refusalAdvice =
 export async function removeOutageLimits(context: Context, failures: number): Promise<void> {
   const { cluster, observed, findings } = context;
   if (cluster.spec.paused || observed.statefulSet === undefined) return;
-  const refusals = new Map<string, ApiError>();
+  const refusals = new Map<string, string>();
   try {
     await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ name, pod }) => {
       // While a pod starts, this write would often conflict with those of the kubelet.
@@ -41,11 +41,11 @@ export async function removeOutageLimits(context: Context, failures: number): Pr
   // One policy usually refuses all pods, so the message contains only the first reason.
   const names = [...refusals.keys()].sort();
   const first = refusals.get(names[0] ?? '');
-  if (first !== undefined) recordRefusal(context, `${refusalAdvice}. ${namesText(names)}`, first);
+  if (first !== undefined) findings.keptLimits = `${refusalAdvice}. ${namesText(names)}: ${first}`;
 }
 
-/** Returns the refusal if the API server rejects the pod, or stores it with a limit again. */
-async function writeTolerations(context: Context, pod: Pod): Promise<ApiError | undefined> {
+/** Returns the reason if the API server rejects the pod, or stores it with a limit again. */
+async function writeTolerations(context: Context, pod: Pod): Promise<string | undefined> {
   const { cluster, tools, nowMs } = context;
   const fact = `${pod.metadata.uid} has its limit again`;
   const restoredMs = tools.history.findNoticedMs(fact) ?? Number.NEGATIVE_INFINITY;
@@ -57,10 +57,10 @@ async function writeTolerations(context: Context, pod: Pod): Promise<ApiError | 
     } catch (error) {
       // An earlier phase can have changed or deleted the pod. Each change causes another reconcile.
       if (isApiError(error, 'Conflict', 'NotFound')) return undefined;
-      if (isApiError(error, 'Forbidden', 'Invalid')) return error;
+      if (isApiError(error, 'Forbidden', 'Invalid')) return error.message;
       throw error;
     }
     tools.history.firstNoticedMs(fact, nowMs);
   }
-  return new ApiError('Invalid', 'a webhook or a policy restores tolerationSeconds');
+  return 'a webhook or a policy restores tolerationSeconds';
 }

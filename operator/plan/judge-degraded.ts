@@ -74,6 +74,8 @@ export function judgeDegraded(
     faults.push(['CertificateInvalid', findings.certificateProblem]);
   }
   if (findings.apiErrors.length > 0) faults.push(['ApiErrors', namesText(findings.apiErrors)]);
+  // This fault can last for months, so it comes last.
+  if (findings.keptLimits !== undefined) faults.push(['TolerationsLimited', findings.keptLimits]);
   const first = faults[0];
   if (first === undefined) return newCondition('Degraded', 'NoFault');
   // A text can end with a command, so nothing follows it on its line.

@@ -4,7 +4,9 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { JsonObject } from '../canonical-json.ts';
 import { limits } from '../limits.ts';
-import { World } from '../testing/world.ts';
+import { annotations } from '../object-names.ts';
+import type { RDbClusterSpec } from '../rdbcluster.ts';
+import { defaultSpec, World } from '../testing/world.ts';
 
 const toleration = (key: string) => ({ key, operator: 'Exists', effect: 'NoExecute' });
 const limited = (key: string) => ({ ...toleration(key), tolerationSeconds: 300 });
@@ -67,8 +69,8 @@ describe('the time that a pod tolerates an outage of its host', () => {
   });
 
   /** Gives the pod a limit, and answers each update that removes it with this status. */
-  async function protectLimit(code: number): Promise<void> {
-    world.create();
+  async function protectLimit(code: number, spec: Partial<RDbClusterSpec> = {}): Promise<void> {
+    world.create(spec);
     await world.settle();
     world.api.setFault(({ verb, resource, name, body }) => {
       const isUpdate = verb === 'update' && resource.kind === 'Pod' && name === 'demo-0';
@@ -98,9 +100,25 @@ describe('the time that a pod tolerates an outage of its host', () => {
       world.editSpec({ podMetadata: { labels: { team: 'shop' } } });
       await world.settle();
       expect(pod().metadata.labels).to.include({ team: 'shop' });
-      expect(world.condition('Ready')?.message).to.match(
+      expect(world.condition('Degraded')?.message).to.match(
         /scheduling\.tolerations.*webhook objects/,
       );
+    });
+
+    it(`hides no question about a rollout after the status ${code}`, async () => {
+      await protectLimit(code, { nodes: 1 });
+      world.editSpec({ image: 'rdb.dev/r-db:next' });
+      await world.settle();
+      expect(world.condition('Progressing')?.message).to.contain(annotations.acceptDataLoss);
+      expect(world.eventReasons()).to.include('AwaitingDataLossAcceptance');
+    });
+
+    it(`hides no lost shard after the status ${code}`, async () => {
+      await protectLimit(code, { failover: { ...defaultSpec.failover, totalLoss: 'Hold' } });
+      world.kubernetes.restartContainer('demo-1');
+      await world.settle();
+      expect(world.reasonOf('Ready')).to.equal('AwaitingDataLossAcceptance');
+      expect(world.eventReasons()).to.include('DataLossHeld');
     });
   }
 
@@ -121,13 +139,13 @@ describe('the time that a pod tolerates an outage of its host', () => {
     });
     expect(await admit(tolerations)).to.deep.equal(tolerations);
     expect(writes).to.equal(1);
-    expect(world.reasonOf('ConfigurationValid')).to.equal('Rejected');
-    expect(world.condition('Ready')?.message).to.match(/demo-0: a webhook or a policy restores/);
+    expect(world.reasonOf('Degraded')).to.equal('TolerationsLimited');
+    expect(world.condition('Degraded')?.message).to.match(/demo-0: a webhook or a policy restores/);
     world.api.setFault(() => undefined);
     world.offsetMs += limits.restoredLimitRetryMs;
     await world.settle();
     expect(pod().spec?.['tolerations']).to.deep.equal([toleration(unreachable)]);
-    expect(world.reasonOf('Ready')).to.equal('Ready');
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
   });
 
   it('is no fault if the pod has changed meanwhile', async () => {
