@@ -31,6 +31,13 @@ interface Refusals {
   readonly totalMs: number;
 }
 
+/** Consecutive errors of the API server at the removal of `tolerationSeconds` from pods. */
+export interface FailedRemoval {
+  readonly count: number;
+  readonly retryAtMs: number;
+  readonly message: string;
+}
+
 export class ObservationHistory {
   readonly moves = new MoveProgress();
   readonly operations = new OperationAverages();
@@ -44,6 +51,7 @@ export class ObservationHistory {
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   readonly #refusals = new Map<string, Refusals>();
+  readonly #failedRemovals = new Map<string, FailedRemoval>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
   readonly #reportedGenerations = new Map<string, string>();
   readonly #grants = new Map<string, readonly Grant[]>();
@@ -212,6 +220,16 @@ export class ObservationHistory {
         : 0;
     setBounded(this.#refusals, clusterUid, { state, lastMs: nowMs, totalMs });
     return totalMs;
+  }
+
+  /** Undefined records a success. */
+  recordFailedRemoval(clusterUid: string, failure: FailedRemoval | undefined): void {
+    if (failure === undefined) this.#failedRemovals.delete(clusterUid);
+    else setBounded(this.#failedRemovals, clusterUid, failure);
+  }
+
+  findFailedRemoval(clusterUid: string): FailedRemoval | undefined {
+    return this.#failedRemovals.get(clusterUid);
   }
 
   /** Calls a costly check once for each input, which must be JSON. The check must be a pure function with its own name. */

@@ -139,7 +139,7 @@ export async function reconcile(
   for (const run of [runBackups, runImports]) {
     await run(context, view).catch((error: unknown) => errors.push(error));
   }
-  await removeOutageLimits(context, failures).catch((error: unknown) => errors.push(error));
+  await removeOutageLimits(context).catch((error: unknown) => errors.push(error));
   const status = await reportStatus(context);
   if (errors.length > 0) throw errors[0];
   const { findings } = context;

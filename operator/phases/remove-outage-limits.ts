@@ -5,39 +5,63 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { namesText } from '../condition-format.ts';
-import { messageOf } from '../errors.ts';
 import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { eachBounded, isApiError } from '../object-api.ts';
+import type { FailedRemoval } from '../observation-history.ts';
 import { isReady } from '../plan/pod-health.ts';
 import { withoutOutageLimits } from '../plan/tolerations.ts';
-import type { Context } from '../reconcile-context.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { backoffMs } from '../work-queue.ts';
 
 const refusalAdvice =
   'Allow the removal of tolerationSeconds, or list the taints of lost hosts in scheduling.tolerations (docs/operations.md)';
+const withoutJitter = 0.5;
 
 /**
- * Also runs while the spec is invalid, because pods restart then, too. `failures` counts the
- * consecutive failed reconciles. Throws ApiError if a retry may help.
+ * Also runs while the spec is invalid, because pods restart then, too. It has its own backoff, because
+ * that of the cluster would delay all repairs. A webhook that hangs would also delay each reconcile.
  */
-export async function removeOutageLimits(context: Context, failures: number): Promise<void> {
-  const { cluster, observed, findings } = context;
+export async function removeOutageLimits(context: Context): Promise<void> {
+  const { cluster, observed, findings, tools } = context;
   if (cluster.spec.paused || observed.statefulSet === undefined) return;
-  const refusals = new Map<string, string>();
-  try {
-    await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ name, pod }) => {
-      // While a pod starts, this write would often conflict with those of the kubelet.
-      const changed = pod && isReady(pod) ? withoutOutageLimits(pod, cluster) : undefined;
-      if (changed === undefined || refusals.size >= limits.similarRefusalsMax) return;
-      const refusal = await writeTolerations(context, changed);
-      if (refusal !== undefined) refusals.set(name, refusal);
-    });
-  } catch (error) {
-    if (isApiError(error) && failures >= limits.failuresUnreported) {
-      findings.apiErrors.push(messageOf(error));
-    }
-    throw error;
+  const { uid } = cluster.metadata;
+  let failure = tools.history.findFailedRemoval(uid);
+  if (failure === undefined || failure.retryAtMs <= tools.nowMs()) {
+    failure = await tryRemoval(context, failure?.count ?? 0);
+    tools.history.recordFailedRemoval(uid, failure);
   }
+  if (failure === undefined) return;
+  requestRecheck(findings, failure.retryAtMs - tools.nowMs());
+  if (failure.count > limits.failuresUnreported) {
+    findings.keptLimits = `The removal of tolerationSeconds from pods fails: ${failure.message}`;
+  }
+}
+
+async function tryRemoval(context: Context, failures: number): Promise<FailedRemoval | undefined> {
+  try {
+    await updatePods(context);
+    return undefined;
+  } catch (error) {
+    if (!isApiError(error)) throw error;
+    const retryAtMs = context.tools.nowMs() + backoffMs(failures, withoutJitter);
+    // Copy the slice, because V8 would otherwise keep the whole message in memory.
+    const message = structuredClone(error.message.slice(0, limits.messageCharactersMax));
+    return { count: failures + 1, retryAtMs, message };
+  }
+}
+
+/** Throws ApiError if a retry may help. */
+async function updatePods(context: Context): Promise<void> {
+  const { cluster, observed, findings } = context;
+  const refusals = new Map<string, string>();
+  await eachBounded(observed.nodes, limits.requestsAtOnce, async ({ name, pod }) => {
+    // While a pod starts, this write would often conflict with those of the kubelet.
+    const changed = pod && isReady(pod) ? withoutOutageLimits(pod, cluster) : undefined;
+    if (changed === undefined || refusals.size >= limits.similarRefusalsMax) return;
+    const refusal = await writeTolerations(context, changed);
+    if (refusal !== undefined) refusals.set(name, refusal);
+  });
   // One policy usually refuses all pods, so the message contains only the first reason.
   const names = [...refusals.keys()].sort();
   const first = refusals.get(names[0] ?? '');

@@ -1,4 +1,3 @@
-import { rejects } from 'node:assert/strict';
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
@@ -86,12 +85,23 @@ describe('the time that a pod tolerates an outage of its host', () => {
   it('delays no restart of lost shards while a webhook fails', async () => {
     await protectLimit(500);
     world.kubernetes.restartContainer('demo-1');
-    for (let failures = 0; failures <= limits.failuresUnreported + 1; failures++) {
-      await rejects(world.reconcile({ failures }), /the webhook objects/);
-      world.kubernetes.act();
-    }
+    // After an error, the controller would ignore the timers of all phases.
+    expect((await world.settle()).kind).to.equal('done');
     expect(world.reasonOf('Available')).to.equal('ShardsLed');
+  });
+
+  it('is retried after pauses, and reported if a webhook continues to fail', async () => {
+    await protectLimit(500);
+    expect((await world.reconcile()).recheckInMs).to.be.at.most(limits.backoffFirstMs);
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
+    await world.passMinutes(10);
+    world.api.setFault(() => undefined);
+    await world.settle();
     expect(world.condition('Degraded')?.message).to.contain('the webhook objects');
+    expect(world.reasonOf('Progressing')).to.equal('Stable');
+    await world.passMinutes(1);
+    expect(pod().spec?.['tolerations']).to.deep.equal([toleration(unreachable)]);
+    expect(world.reasonOf('Degraded')).to.equal('NoFault');
   });
 
   for (const code of [400, 403]) {
