@@ -4,6 +4,7 @@ import type { FiguresCollector } from './figures-collector.ts';
 import type { ObjectKey } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { isApiError, type View } from './object-api.ts';
+import type { RDbClusterStatus } from './rdbcluster.ts';
 import { type Outcome, reconcile } from './reconcile.ts';
 import type { Tools } from './reconcile-context.ts';
 import type { WorkQueue } from './work-queue.ts';
@@ -24,6 +25,8 @@ export interface Reconciled {
   readonly key: string;
   readonly durationMs: number;
   readonly outcome: Outcome | undefined;
+  /** A reconcile can update the status before it fails. */
+  readonly status: RDbClusterStatus | undefined;
   readonly error: unknown;
   /** Set after an error, or if a person must act. */
   readonly retryInMs: number | undefined;
@@ -46,6 +49,7 @@ async function reconcileKey(options: ControllerOptions, key: string): Promise<vo
   const { queue, tools, view, figures, monotonicMs, onReconciled } = options;
   const startMs = monotonicMs();
   let outcome: Outcome | undefined;
+  let status: RDbClusterStatus | undefined;
   let error: unknown;
   let retryInMs: number | undefined;
   try {
@@ -54,6 +58,9 @@ async function reconcileKey(options: ControllerOptions, key: string): Promise<vo
       figures: figures.of(key),
       measure: () => figures.measure(cluster),
       failures: queue.failures(key),
+      onStatus: (reported) => {
+        status = reported;
+      },
     });
     if (outcome.kind === 'blocked') retryInMs = queue.retry(key);
     else queue.forget(key);
@@ -62,7 +69,7 @@ async function reconcileKey(options: ControllerOptions, key: string): Promise<vo
     error = thrown;
     retryInMs = queue.retry(key, isTransient(thrown) ? 'soon' : 'backoff');
   }
-  onReconciled({ key, durationMs: monotonicMs() - startMs, outcome, error, retryInMs });
+  onReconciled({ key, durationMs: monotonicMs() - startMs, outcome, status, error, retryInMs });
 }
 
 /**

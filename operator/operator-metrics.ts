@@ -175,6 +175,11 @@ export class OperatorMetrics {
     this.#clusters.set(`${key.namespace}/${key.cluster}`, figures);
   }
 
+  /** Returns the last known figures. A failed reconcile can lack some backups, and their alerts must stay. */
+  listBackups(key: ClusterKey): ClusterFigures['backups'] {
+    return this.#clusters.get(`${key.namespace}/${key.cluster}`)?.backups ?? [];
+  }
+
   /** Removes all series of a deleted cluster. */
   removeCluster(key: ClusterKey): void {
     this.#clusters.delete(`${key.namespace}/${key.cluster}`);

@@ -6,6 +6,7 @@ import { realScheduler } from '@r-db/kubernetes/scheduler.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { serveHttp } from './http-server.ts';
+import { limits } from './limits.ts';
 import { Operator } from './operator.ts';
 import { metricNames } from './operator-metrics.ts';
 import { World } from './testing/world.ts';
@@ -201,6 +202,23 @@ describe('the operator as a process', () => {
       await server[Symbol.asyncDispose]();
     }
   });
+
+  for (const kind of ['ConfigMap', 'Job']) {
+    it(`reports the conditions as metrics while each write of a ${kind} fails`, async () => {
+      world.create();
+      await world.settle();
+      world.api.setFault(({ verb, resource }) => {
+        const isWrite = resource.kind === kind && (verb === 'create' || verb === 'update');
+        return isWrite ? { code: 500, message: 'the webhook fails' } : undefined;
+      });
+      if (kind === 'Job') world.createBackup();
+      else world.editSpec({ logLevel: 'debug' });
+      const { metrics } = start('a');
+      // The first failures write no status.
+      while (warnings.length <= limits.failuresUnreported) await once(changes, 'warning');
+      expect(await metrics.registry.metrics()).to.contain('type="Available"');
+    });
+  }
 
   it('writes nothing while nothing changes but renewed node Leases', async () => {
     start('a');

@@ -192,9 +192,14 @@ export class Operator implements AsyncDisposable {
 
   #handleReconciled(result: Reconciled): void {
     const { log } = this.#options;
-    const { key, durationMs, outcome, error, retryInMs } = result;
+    const { key, durationMs, outcome, status, error, retryInMs } = result;
     const [namespace = '', cluster = ''] = key.split('/');
     this.metrics.observeReconcile(outcome?.kind ?? 'error', durationMs / 1000);
+    // Alerts need the conditions most during a lasting error.
+    if (status !== undefined) {
+      const backups = outcome?.backups ?? this.metrics.listBackups({ namespace, cluster });
+      void this.#updateMetrics({ namespace, name: cluster }, { status, backups });
+    }
     if (outcome === undefined) {
       const fields = { namespace, cluster, retryInMs, error: failureText(result) };
       if (isTransient(error)) log.debug(fields, 'reconcile again');
@@ -207,10 +212,6 @@ export class Operator implements AsyncDisposable {
     }
     log.debug({ namespace, cluster, durationMs, result: outcome.kind }, 'reconciled');
     if (outcome.kind === 'gone') this.metrics.removeCluster({ namespace, cluster });
-    else if (outcome.status !== undefined) {
-      const { status, backups } = outcome;
-      void this.#updateMetrics({ namespace, name: cluster }, { status, backups });
-    }
   }
 
   /** Sends an Event, because the operator can't build a status without the object. */

@@ -82,6 +82,8 @@ export interface ReconcileOptions {
   readonly measure?: () => Promise<Figures | undefined>;
   /** Number of consecutive failed reconciles of this cluster. */
   readonly failures?: number;
+  /** Called with the new status, even if the reconcile then throws. */
+  readonly onStatus?: (status: RDbClusterStatus) => void;
 }
 
 const goneOutcome: Outcome = {
@@ -93,7 +95,12 @@ export async function reconcile(
   tools: Tools,
   view: View,
   key: ObjectKey,
-  { figures, measure = async () => figures, failures = 0 }: ReconcileOptions = {},
+  {
+    figures,
+    measure = async () => figures,
+    failures = 0,
+    onStatus = () => {},
+  }: ReconcileOptions = {},
 ): Promise<Outcome> {
   const object = await view.get(resourceTypes.RDbCluster, key);
   // Kubernetes deletes all owned objects. New ones would only delay that.
@@ -133,7 +140,7 @@ export async function reconcile(
     },
   };
   recordHistory(context);
-  await runPhases(context, view, failures);
+  await runPhases(context, view, { failures, onStatus });
   // The status of the cluster must not depend on the objects of its backups and imports.
   const errors: unknown[] = [];
   for (const run of [runBackups, runImports]) {
@@ -141,6 +148,7 @@ export async function reconcile(
   }
   await removeOutageLimits(context).catch((error: unknown) => errors.push(error));
   const status = await reportStatus(context);
+  onStatus(status);
   if (errors.length > 0) throw errors[0];
   const { findings } = context;
   const { backups, recheckInMs } = findings;
@@ -173,7 +181,11 @@ async function endJobs(tools: Tools, view: View, key: ObjectKey): Promise<void> 
   await endImports(tools, view, key);
 }
 
-async function runPhases(context: Context, view: View, failures: number): Promise<void> {
+async function runPhases(
+  context: Context,
+  view: View,
+  { failures, onStatus }: Required<Pick<ReconcileOptions, 'failures' | 'onStatus'>>,
+): Promise<void> {
   const { findings, cluster, resolved } = context;
   let hasTriedRecovery = false;
   try {
@@ -220,7 +232,7 @@ async function runPhases(context: Context, view: View, failures: number): Promis
     if (findings.statefulSet === undefined) {
       await updateDisruptionBudget(context, view).catch(ignoreApiError);
     }
-    await reportStatus(context);
+    onStatus(await reportStatus(context));
     throw error;
   }
 }
