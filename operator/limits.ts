@@ -44,6 +44,8 @@ export const limits = {
    * is missing, would prevent all later ones without any sign.
    */
   backupSeconds: 24 * 3_600,
+  /** Time that the pod of a Job stays on a lost host, if the spec sets no limit. It is the default of Kubernetes. */
+  jobOutageSeconds: 300,
   /** Ended Jobs of each RDbBackup, which have its logs. */
   backupJobsKept: 3,
   /** Interval at which the status of a running import gets its progress. */

@@ -14,6 +14,7 @@ import { labelNames } from '@r-db/proto/leases.ts';
 import type { JsonObject } from '../canonical-json.ts';
 import { limits } from '../limits.ts';
 import { configDirectory, jobContainer, objectNames, ownedLabels, ports } from '../object-names.ts';
+import { listJobTolerations } from '../plan/tolerations.ts';
 import type { RDbCluster, SecretEntry, SpecJobs } from '../rdbcluster.ts';
 import {
   addCertificates,
@@ -122,7 +123,7 @@ export function buildJobSpec(
           ? {}
           : { imagePullSecrets: spec.imagePullSecrets.map((secret) => ({ ...secret })) }),
         // Kubernetes can have no other hosts than those with the taints of the cluster.
-        tolerations: [...(spec.scheduling?.tolerations ?? [])],
+        tolerations: listJobTolerations(cluster),
         ...(nodeSelector === undefined ? {} : { nodeSelector }),
         containers: [container],
         volumes: [...volumes, ...issuers.volumes, ...program.volumes],

@@ -182,6 +182,22 @@ describe('backups', () => {
     expect(spec?.template.spec?.tolerations).to.deep.equal(tolerations);
   });
 
+  it('leaves a lost host, even if the database pods stay there', async () => {
+    const outage = {
+      key: 'node.kubernetes.io/unreachable',
+      operator: 'Exists',
+      effect: 'NoExecute',
+    };
+    const limited = { ...outage, key: 'node.kubernetes.io/not-ready', tolerationSeconds: 60 };
+    const tolerations = [limited, { operator: 'Exists' }];
+    world.create({ scheduling: { tolerations } });
+    world.createBackup();
+    await world.settle();
+    const { spec } = world.list(Job)[0] as unknown as V1Job;
+    const first = { ...outage, tolerationSeconds: 300 };
+    expect(spec?.template.spec?.tolerations).to.deep.equal([first, ...tolerations]);
+  });
+
   it('name what prevents their pod', async () => {
     world.create();
     const message = 'secret "minio" not found';

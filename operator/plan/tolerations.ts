@@ -1,6 +1,7 @@
 /** Decides which taints of hosts the pods of a cluster tolerate, and for how long. */
 import type { Taint } from '../hosts.ts';
 import type { Pod } from '../kubernetes-objects.ts';
+import { limits } from '../limits.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 
 /** Kubernetes sets these on a host whose kubelet is silent, or reports a fault. */
@@ -47,6 +48,20 @@ export function withoutOutageLimits(pod: Pod, cluster: RDbCluster): Pod | undefi
     return hasLimit(toleration) ? endless : toleration;
   });
   return { ...pod, spec: { ...pod.spec, tolerations } };
+}
+
+/**
+ * Returns the tolerations of the spec for the pod of a Job. They must not keep it on a lost host, because
+ * its Job would not end. Kubernetes uses the first toleration that matches a taint.
+ */
+export function listJobTolerations(cluster: RDbCluster): Toleration[] {
+  const given: readonly Toleration[] = cluster.spec.scheduling?.tolerations ?? [];
+  const endless = outageTaints.filter((taint) => {
+    const first = given.find((toleration) => tolerates(toleration, taint));
+    return first !== undefined && first.tolerationSeconds === undefined;
+  });
+  const limit = { operator: 'Exists', tolerationSeconds: limits.jobOutageSeconds };
+  return [...endless.map((taint) => ({ ...taint, ...limit })), ...given];
 }
 
 function tolerates(
