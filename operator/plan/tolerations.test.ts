@@ -52,6 +52,13 @@ describe('the time that a pod tolerates an outage of its host', () => {
     expect(await admit([all])).to.deep.equal([all]);
   });
 
+  it('keeps a limit that a webhook has set for all taints', async () => {
+    const all = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 60 };
+    world.create();
+    const left = await admit([limited(unreachable), all]);
+    expect(left).to.deep.equal([toleration(unreachable), all]);
+  });
+
   it('loses its limit while the spec is invalid', async () => {
     world.create();
     await world.settle();

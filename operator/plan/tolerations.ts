@@ -40,7 +40,8 @@ export function withoutOutageLimits(pod: Pod, cluster: RDbCluster): Pod | undefi
   const taints = outageTaints.filter((taint) => !toleratesTaints(cluster, [taint]));
   const hasLimit = (toleration: Toleration): boolean =>
     toleration.tolerationSeconds !== undefined &&
-    taints.some((taint) => tolerates(toleration, taint));
+    // A toleration without a key would then keep the pod despite every other taint.
+    taints.some((taint) => toleration.key === taint.key && tolerates(toleration, taint));
   const before = (pod.spec?.['tolerations'] ?? []) as readonly Toleration[];
   if (!before.some(hasLimit)) return undefined;
   const tolerations = before.map((toleration) => {
