@@ -22,7 +22,8 @@ import { isReady } from '../plan/pod-health.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 
 /**
- * Returns false if a shard could lose its last copy. The next reconcile then decides again.
+ * Returns false if a shard could lose its last copy, or has lost a copy that the caller has counted.
+ * The next reconcile then decides again.
  * `lostLeases`: names of the Leases of shards whose data no process has any more.
  */
 export async function confirmSurvival(
@@ -31,6 +32,10 @@ export async function confirmSurvival(
   lostLeases: ReadonlySet<string> = new Set(),
 ): Promise<boolean> {
   const leases = await listLeases(context, 'Shard');
+  if (hasUnseenDepartures(context, leases)) {
+    requestRecheck(context.findings, limits.failoverSettledMs);
+    return false;
+  }
   const shards = leases.filter(({ name }) => !lostLeases.has(name)).map(parseShardLease);
   // A drain can evict these pods at any moment, perhaps because this node has their data.
   const { exempt = [] } = planEvictions(context);
@@ -52,6 +57,17 @@ export async function confirmSurvival(
   );
   if (!isSafe) requestRecheck(context.findings, limits.failoverSettledMs);
   return isSafe;
+}
+
+/** True if the cache still shows a member that has left its in-sync set. A deletion could then stop writes. */
+function hasUnseenDepartures({ observed }: Context, leases: readonly Lease[]): boolean {
+  const current = new Map(leases.map((lease) => [lease.name, parseShardLease(lease)]));
+  return [...observed.shards.values()].some(({ lease, content }) => {
+    const parsed = current.get(lease.name);
+    if (content === undefined || !parsed?.ok) return false;
+    const { inSync } = parsed.content;
+    return content.inSync.some((member) => !inSync.some((one) => sameMember(one, member)));
+  });
 }
 
 /** Returns the current incarnations of these nodes, as far as their pods are ready. */
