@@ -4,16 +4,8 @@
  */
 import { ensure } from './ensure.ts';
 import { certificateNameBytesMax, distributionPointsMax } from './limits.ts';
+import { contentOf, type Element, membersOf, readElements, readList, tags } from './read-der.ts';
 
-const tags = {
-  integer: 2,
-  bits: 3,
-  octets: 4,
-  object: 6,
-  list: 0x30,
-  version: 0xa0,
-  extensions: 0xa3,
-};
 const distributionPoints = '551d1f';
 /** RSA and RSA-PSS. */
 const rsaAlgorithms: ReadonlySet<string> = new Set(['2a864886f70d010101', '2a864886f70d01010a']);
@@ -108,44 +100,4 @@ function checkExtension(extension: Element): Extension {
   const value = contentOf(fields.at(-1), tags.octets);
   if (id === distributionPoints) ensure(readList(value).length <= distributionPointsMax);
   return { id, value };
-}
-
-interface Element {
-  readonly tag: number;
-  readonly content: Buffer;
-}
-
-function contentOf(element: Element | undefined, tag: number): Buffer {
-  ensure(element?.tag === tag);
-  return element.content;
-}
-
-function membersOf(list: Element | undefined): Element[] {
-  return readElements(contentOf(list, tags.list));
-}
-
-function readList(bytes: Buffer): Element[] {
-  const elements = readElements(bytes);
-  ensure(elements.length === 1);
-  return membersOf(elements[0]);
-}
-
-/** Accepts only DER. With the long tags or open lengths of BER, OpenSSL could find other elements in the same bytes. */
-function readElements(bytes: Buffer): Element[] {
-  const elements: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const tag = bytes.readUInt8(at++);
-    let length = bytes.readUInt8(at++);
-    if (length >= 0x80) {
-      const width = length - 0x80;
-      ensure(width >= 1 && width <= 3);
-      length = bytes.readUIntBE(at, width);
-      ensure(length >= 0x80 && bytes[at] !== 0);
-      at += width;
-    }
-    ensure((tag & 0x1f) !== 0x1f && at + length <= bytes.length);
-    elements.push({ tag, content: bytes.subarray(at, at + length) });
-    at += length;
-  }
-  return elements;
 }

@@ -9,7 +9,7 @@ import {
   curveKey,
   keyOf,
 } from './testing/build-certificate.ts';
-import { findAuthoritiesProblem, findKeyKindProblem, findKeyPairProblem } from './tls-secret.ts';
+import { findAuthoritiesProblem, findKeyKindProblem } from './tls-secret.ts';
 
 const toPem = (label: string, der: Buffer): string =>
   `-----BEGIN ${label}-----\n${der.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
@@ -57,30 +57,6 @@ describe('the kind of a private key', () => {
       toPem('PRIVATE KEY', Buffer.concat([toDer(rsa), Buffer.alloc(60_000)])),
     ];
     for (const text of texts) expect(findKeyKindProblem(text)).to.match(/RSA, ECDSA or EdDSA/);
-  });
-});
-
-describe('an RSA key', () => {
-  const pair = generateKeyPairSync('rsa', { modulusLength: 2048 });
-  const certificate = certificateToPem(buildCertificate({ key: keyOf(pair) }));
-  const findProblem = (der: Buffer) =>
-    findKeyPairProblem({ certificate, key: toPem('PRIVATE KEY', der) });
-
-  it('is refused if one of the numbers with which it signs is damaged', () => {
-    const der = toDer(pair.privateKey);
-    expect(findProblem(der)).to.equal(undefined);
-    const numbers = pair.privateKey.export({ format: 'jwk' });
-    for (const name of ['p', 'q', 'dp', 'dq', 'qi'] as const) {
-      const number = Buffer.from(numbers[name] ?? '', 'base64url');
-      const start = der.indexOf(number);
-      const end = start + number.length;
-      const flipped = Buffer.from(der).fill(der.readUInt8(end - 1) ^ 1, end - 1, end);
-      const zero = Buffer.from(der).fill(0, start, end);
-      const one = Buffer.from(zero).fill(1, end - 1, end);
-      for (const damaged of [flipped, zero, one]) {
-        expect(findProblem(damaged), name).to.contain('does not belong to tls.crt');
-      }
-    }
   });
 });
 

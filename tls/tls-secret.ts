@@ -18,6 +18,7 @@ import {
   rsaKeyBytesMax,
   shortKeyBytesMax,
 } from './limits.ts';
+import { hasConsistentFactors } from './rsa-factors.ts';
 
 /** The entries `tls.crt` and `tls.key`, in the format PEM. */
 export interface KeyPair {
@@ -49,27 +50,11 @@ export function findKeyPairProblem({ certificate, key }: KeyPair): string | unde
 /** OpenSSL only compares the public part of a key. It never checks the private part against that. */
 function isKeyOf(certificate: X509Certificate, key: KeyObject): boolean {
   if (!certificate.checkPrivateKey(key)) return false;
-  if (key.asymmetricKeyType === 'rsa') return hasConsistentFactors(key);
-  if (key.asymmetricKeyType !== 'ec') return true;
+  const kind = key.asymmetricKeyType;
+  if (kind === 'rsa' || kind === 'rsa-pss') return hasConsistentFactors(key);
+  if (kind !== 'ec') return true;
   const data = Buffer.alloc(0);
   return verify('sha256', data, certificate.publicKey, sign('sha256', data, key));
-}
-
-/**
- * Checks the numbers with which an RSA key signs (RFC 8017, section 3.2). A trial signature would be
- * simpler, but a crafted key could make it take seconds.
- */
-function hasConsistentFactors(key: KeyObject): boolean {
-  const numbers = key.export({ format: 'jwk' });
-  const read = (name: 'n' | 'e' | 'p' | 'q' | 'dp' | 'dq' | 'qi'): bigint =>
-    BigInt(`0x0${Buffer.from(numbers[name] ?? '', 'base64url').toString('hex')}`);
-  const isFactor = (prime: bigint, exponent: bigint): boolean =>
-    prime > 1n && read('n') % prime === 0n && (read('e') * exponent) % (prime - 1n) === 1n;
-  return (
-    isFactor(read('p'), read('dp')) &&
-    isFactor(read('q'), read('dq')) &&
-    (read('q') * read('qi')) % read('p') === 1n
-  );
 }
 
 /** The operator would not talk to a node that presents such a chain. */
