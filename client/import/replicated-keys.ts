@@ -1,5 +1,6 @@
 /** Finds the keys of commands that a live source has executed, and how a cluster can execute them. */
 import { keyToSlot } from '@r-db/proto/slots.ts';
+import { RdbError } from '../rdb-error.ts';
 import type { DatabaseMap } from './database-map.ts';
 import { commandWordsMax } from './limits.ts';
 
@@ -71,7 +72,10 @@ export type Execution =
   /** The cluster might lack the command, or the keys are in several slots. So the source must send the keys again. */
   | { readonly kind: 'copy' };
 
-/** `words`: name and arguments of the command. `database` and the result have the cluster's numbers. */
+/**
+ * `words`: name and arguments of the command. `database` and the result have the cluster's numbers.
+ * Throws INVALID if the command names no valid database.
+ */
 export function planExecution(
   words: readonly Buffer[],
   database: number,
@@ -79,7 +83,8 @@ export function planExecution(
 ): Execution {
   const [name = '', first, second] = words;
   const command = name.toString().toUpperCase();
-  const databaseIn = (word: Buffer | string | undefined) => databaseMap.toCluster(Number(word));
+  const databaseIn = (word: Buffer | string | undefined) =>
+    databaseMap.toCluster(parseDatabase(word));
   if (withoutKeys.has(command)) return { kind: 'ignore' };
   if (command === 'SELECT') return { kind: 'select', database: databaseIn(first) };
   if (command === 'FLUSHALL' || command === 'FLUSHDB') return { kind: 'flush' };
@@ -108,6 +113,12 @@ export function planExecution(
     second !== undefined &&
     (database > 0 || keyToSlot(first) === keyToSlot(second));
   return isTogether ? { kind: 'execute', keys: [first, second] } : { kind: 'copy' };
+}
+
+/** With another number, a source could write into the databases below `--database-offset`. */
+function parseDatabase(word: Buffer | string | undefined): number {
+  if (/^\d{1,10}$/.test(String(word))) return Number(word);
+  throw new RdbError('INVALID', 'the source has sent a command with an invalid database number');
 }
 
 /** The position of the first option, in commands with the option STORE. */

@@ -14,3 +14,6 @@ export const lineBytesMax = 1024 * KiB;
 export const silenceMsDefault = 300_000;
 /** Time between two checks for that. */
 export const silenceCheckMs = 1_000;
+
+/** Levels of lists in a reply. Each one takes room on the stack. */
+export const listDepthMax = 1_000;

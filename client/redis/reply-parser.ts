@@ -1,5 +1,5 @@
 /** Parses replies of the Redis protocol (RESP2), which arrive in chunks of any length. */
-import { lineBytesMax } from './limits.ts';
+import { lineBytesMax, listDepthMax } from './limits.ts';
 
 /** An error that the server has returned as a reply. */
 export class ReplyError extends Error {}
@@ -12,6 +12,12 @@ export class ProtocolError extends Error {}
 
 /** The result for a reply whose end has not arrived. */
 const incomplete = Symbol('incomplete');
+
+interface ListStart {
+  readonly length: number;
+  /** 1 for the outermost list. */
+  readonly depth: number;
+}
 
 const lineEnd = 13;
 const lineFeed = 10;
@@ -44,7 +50,7 @@ export class ReplyParser {
       while (this.#chunk[this.#at] === lineFeed) this.#at++;
       const start = this.#at;
       this.#valueEnd = 0;
-      const reply = this.#parse();
+      const reply = this.#parse(0);
       if (reply !== incomplete) {
         this.#bytesMin = 1;
         return reply;
@@ -77,7 +83,7 @@ export class ReplyParser {
     this.#laterBytes = 0;
   }
 
-  #parse(): Reply | typeof incomplete {
+  #parse(depth: number): Reply | typeof incomplete {
     const kind = this.#chunk[this.#at];
     const end = this.#chunk.indexOf(lineEnd, this.#at);
     if (end < 0 && this.#chunk.length - this.#at > lineBytesMax) {
@@ -97,7 +103,7 @@ export class ReplyParser {
       case 36: // $
         return this.#parseText(Number(line));
       case 42: // *
-        return this.#parseList(Number(line));
+        return this.#parseList({ length: Number(line), depth: depth + 1 });
       default:
         throw new ProtocolError(`unexpected ${JSON.stringify(String.fromCharCode(kind) + line)}`);
     }
@@ -115,11 +121,12 @@ export class ReplyParser {
     return text;
   }
 
-  #parseList(length: number): readonly Reply[] | null | typeof incomplete {
+  #parseList({ length, depth }: ListStart): readonly Reply[] | null | typeof incomplete {
+    if (depth > listDepthMax) throw new ProtocolError(`more than ${listDepthMax} lists are nested`);
     if (length < 0) return null;
     const list: Reply[] = [];
     for (let left = length; left > 0; left--) {
-      const reply = this.#parse();
+      const reply = this.#parse(depth);
       if (reply === incomplete) return incomplete;
       list.push(reply);
     }
