@@ -138,7 +138,7 @@ async function writeShardAgain(
   const { signal, onRetry } = options;
   const waitsUntilMs = performance.now() + turnMsMax;
   let lastMessage: string | undefined;
-  for (let attempt = 1; ; ) {
+  for (let attempt = 1; ;) {
     let hasBegun = false;
     const onPart = (): void => {
       hasBegun = true;

@@ -128,7 +128,7 @@ function* divideWords(words: readonly Buffer[]): Generator<Buffer[]> {
 }
 
 function* listElements(shard: LoadedShard, key: Uint8Array): Generator<Buffer[]> {
-  for (let start = 0; ; ) {
+  for (let start = 0; ;) {
     const elements = readRange(shard, key, { start, count: elementsAtOnce });
     if (elements.length === 0) return;
     yield* divideWords(elements);

@@ -58,7 +58,7 @@ function* pendingOf(shard: LoadedShard, key: Uint8Array, group: Buffer): Generat
 function* entriesOf(shard: LoadedShard, command: Words): Generator<readonly Reply[]> {
   const isPending = command[0] === 'XPENDING';
   let count = streamEntriesAtOnce;
-  for (let start = '-'; ; ) {
+  for (let start = '-'; ;) {
     const words = [...command, start, '+', ...(isPending ? [] : ['COUNT']), count];
     const reply = ask(shard, words);
     if (reply instanceof ReplyError && count > 1) {

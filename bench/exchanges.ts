@@ -86,7 +86,7 @@ function runOnSocket(
     socket.setTimeout(limits.readyTimeoutMs, () => fail('no reply'));
     socket.on('error', ({ message }) => fail(message));
     socket.on('close', () => fail('the server closed the connection'));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const { request, reply } = exchanges[index] as Exchange;
       const end = received + chunk.length;
       if (end > reply.length || reply.compare(chunk, 0, chunk.length, received, end) !== 0) {

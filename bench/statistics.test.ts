@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { median, percentile, ratios, spread } from './statistics.ts';
 
@@ -12,8 +12,8 @@ describe('statistics', () => {
     expect(median([4, 1, 10, 2])).to.equal(3);
   });
 
-  it('the median has the same number of values on each side', () => {
-    fc.assert(
+  it('the median has the same number of values on each side', async () => {
+    await fc.assert(
       fc.property(values, (all) => {
         const middle = median(all);
         const below = all.filter((value) => value < middle).length;

@@ -1,6 +1,6 @@
 import { keyToShard } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, it } from 'mocha';
 import { type Client, type ConnectOptions, connect } from './mod.ts';
 import { failureOf } from './testing/failure-of.ts';
@@ -182,7 +182,7 @@ describe('writes with request IDs', () => {
     const { cluster, client } = await start({ timeoutMs: 9_000 });
     let rounds = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(event, { maxLength: 12 }), async (events) => {
+      fc.property(fc.array(event, { maxLength: 12 }), async (events) => {
         const prefix = `${rounds++}:`;
         const counts = new Map<string, Promise<bigint>[]>();
         for (const one of events) {

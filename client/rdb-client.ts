@@ -62,8 +62,7 @@ export interface CallOptions {
 
 /** The result of one operation of a batch, or its error. */
 export type Outcome<Result> =
-  | { readonly ok: true; readonly value: Result }
-  | { readonly ok: false; readonly error: RdbError };
+  { readonly ok: true; readonly value: Result } | { readonly ok: false; readonly error: RdbError };
 
 /** The outcomes of a batch, in the order of its operations. */
 export type Outcomes<Operations extends readonly Operation[]> = {

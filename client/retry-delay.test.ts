@@ -1,13 +1,13 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { backoffMs, delay } from './retry-delay.ts';
 
 describe('delays before retries', () => {
   const range = { minMs: 10, maxMs: 500 };
 
-  it('doubles up to the maximum, with jitter of at most one half', () => {
-    fc.assert(
+  it('doubles up to the maximum, with jitter of at most one half', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 10_000 }),
         fc.double({ min: 0, max: 1, noNaN: true }),

@@ -79,7 +79,7 @@ function parseOnlyFirstHead(socket: Socket): void {
   const parsers = socket.listeners('data');
   let tail = '';
   let isComplete = false;
-  socket.removeAllListeners('data').on('data', (chunk: Buffer) => {
+  socket.removeAllListeners('data').on('data', (chunk: Buffer<ArrayBuffer>) => {
     if (socket.bytesRead > podPortReceivedBytesMax) socket.destroy();
     if (isComplete || socket.destroyed) return;
     const text = tail + chunk.toString('latin1');

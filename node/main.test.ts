@@ -15,7 +15,7 @@ import { RawClient } from './server/testing/raw-client.ts';
 
 /** New settings reach the data threads shortly after they are logged. */
 async function connectionsMaxIs(wanted: string, client: RawClient): Promise<void> {
-  for (let found = ''; found !== wanted; ) {
+  for (let found = ''; found !== wanted;) {
     client.command('CONFIG', 'GET', 'maxclients');
     for (let skipped = 0; skipped < 4; skipped++) await client.line();
     found = await client.line();

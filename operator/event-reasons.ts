@@ -82,6 +82,4 @@ export const events = {
 } as const;
 
 export type EventReason =
-  | keyof typeof events
-  | keyof typeof backupEvents
-  | keyof typeof importEvents;
+  keyof typeof events | keyof typeof backupEvents | keyof typeof importEvents;

@@ -6,7 +6,7 @@ import { parseFigures } from '@r-db/proto/node-figures.ts';
 import { parseReplicas } from '@r-db/proto/node-replicas.ts';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { FiguresCollector } from './figures-collector.ts';
 import { OperatorMetrics } from './operator-metrics.ts';
@@ -137,7 +137,7 @@ describe('the operator with hostile nodes', () => {
 
   it('comes to rest, reports finite numbers, and adds no pods beyond the spec', async function () {
     this.timeout(120_000);
-    const property = fc.asyncProperty(
+    const property = fc.property(
       specs,
       fc.array(steps, { minLength: 1, maxLength: 6 }),
       async (spec, all) => {

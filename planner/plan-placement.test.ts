@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { leaderUnevenness, type PlannerNode, type PlannerShard, planPlacement } from './mod.ts';
 
@@ -63,8 +63,8 @@ describe('the placement of a new cluster', () => {
     expect(moves).to.deep.equal([]);
   });
 
-  it('has every copy on a different node, even leaders, and different hosts if possible', () => {
-    fc.assert(
+  it('has every copy on a different node, even leaders, and different hosts if possible', async () => {
+    await fc.assert(
       fc.property(inputs, (input) => {
         const { assignments } = planPlacement(input);
         expect(assignments).to.have.length(input.shards.length);
@@ -89,8 +89,8 @@ describe('necessary moves', () => {
     expect(problems).to.deep.equal([{ kind: 'TooFewNodes', copies: 4, nodes: 3 }]);
   });
 
-  it('move no existing copy, and planning again gives the same result', () => {
-    fc.assert(
+  it('move no existing copy, and planning again gives the same result', async () => {
+    await fc.assert(
       fc.property(inputs, fc.nat(), (input, seed) => {
         const { assignments } = planPlacement(input);
         const shards = assignments.map((replicas, shard) =>

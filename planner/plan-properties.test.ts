@@ -1,7 +1,7 @@
 /** What holds for every plan, whatever the cluster looks like. */
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import {
   type Placement,
@@ -118,8 +118,8 @@ function largestPart(amounts: readonly number[]): number {
 }
 
 describe('every plan', () => {
-  it('keeps the hard constraints', () => {
-    fc.assert(
+  it('keeps the hard constraints', async () => {
+    await fc.assert(
       fc.property(clusters, (input) => {
         const placement = planPlacement(input);
         const nodeOf = new Map(input.nodes.map((node) => [node.name, node]));
@@ -147,8 +147,8 @@ describe('every plan', () => {
     );
   });
 
-  it('needs no further move after its moves', () => {
-    fc.assert(
+  it('needs no further move after its moves', async () => {
+    await fc.assert(
       fc.property(clusters, (input) => {
         const placement = planPlacement(input);
         const again = planPlacement(applyPlan(input, placement));
@@ -159,8 +159,8 @@ describe('every plan', () => {
     );
   });
 
-  it('continues the moves that have begun', () => {
-    fc.assert(
+  it('continues the moves that have begun', async () => {
+    await fc.assert(
       fc.property(clusters, fc.nat(), (input, seed) => {
         const { assignments } = planPlacement(input);
         const random = randomFrom(seed);
@@ -219,8 +219,8 @@ describe('a plan for nodes without zones', () => {
     operationsPerSecond: 0,
   };
 
-  it('moves at most 1.2 times the bytes that it must', () => {
-    fc.assert(
+  it('moves at most 1.2 times the bytes that it must', async () => {
+    await fc.assert(
       fc.property(sizes, ({ before, after, factor, seed }) => {
         const random = randomFrom(seed);
         const shards = 24 * Math.max(before, after);
@@ -245,8 +245,8 @@ describe('a plan for nodes without zones', () => {
     );
   });
 
-  it('leaves no node above 1.10 times the mean, if shards are small enough', () => {
-    fc.assert(
+  it('leaves no node above 1.10 times the mean, if shards are small enough', async () => {
+    await fc.assert(
       fc.property(sizes, ({ before, after, factor, seed }) => {
         const random = randomFrom(seed);
         const shards = 40 * Math.max(before, after);

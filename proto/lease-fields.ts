@@ -46,8 +46,7 @@ export interface FieldError {
 }
 
 export type Result<T> =
-  | { readonly ok: true; readonly content: T }
-  | { readonly ok: false; readonly error: FieldError };
+  { readonly ok: true; readonly content: T } | { readonly ok: false; readonly error: FieldError };
 
 type Failure = { readonly ok: false; readonly error: FieldError };
 

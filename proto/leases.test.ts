@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import {
   annotationNames,
@@ -77,8 +77,8 @@ const nodeContents: fc.Arbitrary<NodeLeaseContent> = fc.record({
 });
 
 describe('contents of Leases', () => {
-  it('of a shard survive formatting and parsing', () => {
-    fc.assert(
+  it('of a shard survive formatting and parsing', async () => {
+    await fc.assert(
       fc.property(shardContents, (content) => {
         const read = parseShardLease(fields(formatShardLease(content, 0)));
         expect(read).to.deep.equal({ ok: true, content });
@@ -86,8 +86,8 @@ describe('contents of Leases', () => {
     );
   });
 
-  it('of a node survive formatting and parsing', () => {
-    fc.assert(
+  it('of a node survive formatting and parsing', async () => {
+    await fc.assert(
       fc.property(nodeContents, (content) => {
         const read = parseNodeLease(fields(formatNodeLease(content)));
         expect(read).to.deep.equal({ ok: true, content });
@@ -95,9 +95,9 @@ describe('contents of Leases', () => {
     );
   });
 
-  it('return an error with the valid values for any invalid annotation', () => {
+  it('return an error with the valid values for any invalid annotation', async () => {
     const annotations = [...Object.values(annotationNames)];
-    fc.assert(
+    await fc.assert(
       fc.property(
         shardContents,
         nodeContents,
@@ -118,8 +118,8 @@ describe('contents of Leases', () => {
     );
   });
 
-  it('are parsed without an exception, whatever types they have', () => {
-    fc.assert(
+  it('are parsed without an exception, whatever types they have', async () => {
+    await fc.assert(
       fc.property(
         fc.dictionary(fc.constantFrom(...Object.values(annotationNames)), fc.anything()),
         fc.dictionary(

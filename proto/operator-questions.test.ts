@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { acceptQuestion, askQuestion, type Question } from './operator-questions.ts';
 
@@ -16,7 +16,7 @@ describe('questions of the operator', () => {
     }
   });
 
-  it('are not answered for another node, cluster, page or key, nor without a proof', () => {
+  it('are not answered for another node, cluster, page or key, nor without a proof', async () => {
     const { header } = askQuestion([key], question);
     for (const different of [{ path: '/figures' }, { clusterId: 'c' }, { node: 'demo-1' }]) {
       expect(acceptQuestion([key], header, { ...question, ...different })).to.equal(undefined);
@@ -27,7 +27,7 @@ describe('questions of the operator', () => {
     for (const bad of [undefined, '', nonce, `${nonce} `, `${header} x`, header.slice(2)]) {
       expect(acceptQuestion([key], bad, question)).to.equal(undefined);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => acceptQuestion([key], text, question) === undefined),
     );
   });

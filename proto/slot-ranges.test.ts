@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { shardsMax, slotCount } from './limits.ts';
 import { findShard, SlotRanges, slotRangesOfLeases } from './slot-ranges.ts';
@@ -50,13 +50,13 @@ describe('ranges of slots', () => {
     ]);
   });
 
-  it('cover each slot exactly once, for any first slots', () => {
+  it('cover each slot exactly once, for any first slots', async () => {
     const start = fc.record({
       shard: fc.nat(shardsMax - 1),
       firstSlot: fc.nat(slotCount - 1),
     });
     const starts = fc.uniqueArray(start, { minLength: 1, selector: ({ shard }) => shard });
-    fc.assert(
+    await fc.assert(
       fc.property(starts, (all) => {
         const ranges = new SlotRanges(all);
         let next = 0;

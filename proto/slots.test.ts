@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { cellCount, shardsMax, slotCount } from './limits.ts';
 import { crc16, keyToShard, keyToSlot, middleOf, shardToSlots, slotToShard } from './slots.ts';
@@ -42,8 +42,8 @@ describe('slots', () => {
     same('}{a}', 'a');
   });
 
-  it('agrees with a slow reference for any bytes', () => {
-    fc.assert(
+  it('agrees with a slow reference for any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (key) => {
         expect(crc16(key)).to.equal(slowCrc16(key));
         expect(keyToSlot(key)).to.be.within(0, slotCount - 1);
@@ -68,8 +68,8 @@ describe('slots', () => {
     }
   });
 
-  it('maps every key to the shard whose range has its slot', () => {
-    fc.assert(
+  it('maps every key to the shard whose range has its slot', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.integer({ min: 1, max: shardsMax }), (key, shards) => {
         const { firstSlot, lastSlot } = shardToSlots(keyToShard(key, shards), shards);
         expect(keyToSlot(key)).to.be.within(firstSlot, lastSlot);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { sessionNumbersMax, sessionOffsetsMs } from './limits.ts';
 import { sessionStartMs } from './session-id.ts';
@@ -15,13 +15,13 @@ function newSessions(): Sessions {
 }
 
 describe('a session', () => {
-  it('never releases a number whose answer is missing, and releases all others in the end', () => {
+  it('never releases a number whose answer is missing, and releases all others in the end', async () => {
     const step = fc.record({
       reserve: fc.integer({ min: 1, max: 5 }),
       takes: fc.array(fc.boolean(), { minLength: 5, maxLength: 5 }),
       answers: fc.array(fc.nat(), { maxLength: 6 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const session = new Session(new Uint8Array(16));
         const waiting: number[] = [];

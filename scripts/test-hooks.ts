@@ -3,7 +3,7 @@ import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { config } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { engineFile, isCurrent } from '../node/engine/source-time.ts';
 
 const cacheDirectory = join(import.meta.dirname, '../node_modules/.cache/node-compile');

@@ -34,7 +34,7 @@ export function readList(bytes: Buffer): Element[] {
 /** Accepts only DER. With the long tags or open lengths of BER, OpenSSL could find other elements in the same bytes. */
 export function readElements(bytes: Buffer): Element[] {
   const elements: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = bytes.readUInt8(at++);
     let length = bytes.readUInt8(at++);
     if (length >= 0x80) {

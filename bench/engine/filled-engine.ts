@@ -43,7 +43,7 @@ export class FilledEngine {
     let longestSliceMs = 0;
     const start = processorMs();
     // The engine also rests after it has rejected a dictionary. A node calls it again a moment later.
-    for (let rests = 0; rests < 2; ) {
+    for (let rests = 0; rests < 2;) {
       const before = processorMs();
       if (!this.engine.compress()) rests++;
       longestSliceMs = Math.max(longestSliceMs, processorMs() - before);

@@ -33,7 +33,7 @@ export class CacheClient implements Disposable {
     );
     socket.on('error', (error) => this.#fail(error));
     socket.on('close', () => this.#fail(new BenchError('the store closed the connection')));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer<ArrayBuffer>) => {
       this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
       this.#onData();
     });

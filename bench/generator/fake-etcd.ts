@@ -102,7 +102,7 @@ function field(number: number, content: string | Buffer): Buffer {
 /** Reads the fields of a message that has only short strings. */
 function strings(message: Buffer): string[] {
   const found: string[] = [];
-  for (let at = 0; at + 1 < message.length; ) {
+  for (let at = 0; at + 1 < message.length;) {
     const length = message[at + 1] ?? 0;
     found.push(message.toString('latin1', at + 2, at + 2 + length));
     at += 2 + length;

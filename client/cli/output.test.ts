@@ -1,6 +1,6 @@
 import { formatBytes } from '@r-db/planner/format-bytes.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { formatDuration, jsonBytes, Output, printable } from './output.ts';
 
@@ -48,8 +48,8 @@ describe('output of rdb', () => {
     ]);
   });
 
-  it('never writes a control character, whatever the bytes are', () => {
-    fc.assert(
+  it('never writes a control character, whatever the bytes are', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(printable(bytes)).not.to.match(/\p{Cc}/u);
       }),
@@ -63,8 +63,8 @@ describe('output of rdb', () => {
     expect(err).to.equal('a\\x1b[2J\nb\n');
   });
 
-  it('loses no byte in JSON', () => {
-    fc.assert(
+  it('loses no byte in JSON', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         const { value, valueBase64 } = jsonBytes('value', bytes);
         const back =

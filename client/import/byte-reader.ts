@@ -83,7 +83,7 @@ export class ByteReader {
   }
 
   async skip(bytes: number): Promise<void> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       if (!this.has(1)) await this.need(1);
       const some = Math.min(left, this.#chunk.length - this.#at);
       this.#at += some;

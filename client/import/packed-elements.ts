@@ -33,7 +33,7 @@ function readElements(
 ): Buffer[] {
   const elements: Buffer[] = [];
   try {
-    for (let at = start; packed.readUInt8(at) !== packEnd; ) {
+    for (let at = start; packed.readUInt8(at) !== packEnd;) {
       const { element, next } = readAt(packed, at);
       elements.push(element);
       at = next;

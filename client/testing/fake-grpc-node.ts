@@ -43,11 +43,7 @@ export const fakeStalenessMs = 7;
  * - `after`: the batch is executed, and then the fault happens.
  */
 export type Fault =
-  | ReasonName
-  | 'break'
-  | 'hang'
-  | 'late'
-  | { readonly after: ReasonName | 'break' | 'hang' };
+  ReasonName | 'break' | 'hang' | 'late' | { readonly after: ReasonName | 'break' | 'hang' };
 
 export interface FakeNode {
   readonly name: string;

@@ -4,7 +4,7 @@ import {
 } from '@r-db/node/simulation/linearizability.ts';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { check } from './linearizability.ts';
 import { fromLines, type Operation, toLines } from './operation.ts';
@@ -31,7 +31,7 @@ describe('linearizability of a history', () => {
     expect(check(good, 1).verdict).to.equal('not decided');
   });
 
-  it('agrees with the checker of the simulation', () => {
+  it('agrees with the checker of the simulation', async () => {
     const time = fc.integer({ min: 0, max: 12 });
     const span = fc.tuple(time, time).map(([a, b]) => [Math.min(a, b), Math.max(a, b)] as const);
     const write = (value: string) =>
@@ -50,7 +50,7 @@ describe('linearizability of a history', () => {
       write('c'),
       fc.array(read, { maxLength: 5 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(histories, ([a, b, c, reads]) => {
         const history: RegisterOperation[] = [a, b, c, ...reads];
         const fault = linearizabilityFault(history);

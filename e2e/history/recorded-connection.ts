@@ -31,7 +31,7 @@ export class RecordedConnection {
 
   private constructor(socket: Socket) {
     this.#socket = socket;
-    socket.on('data', (chunk) => this.#onData(chunk));
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('error', (error) => this.#end(error.message));
     socket.on('end', () => this.#end('closed'));
     socket.on('close', () => this.#end('closed'));

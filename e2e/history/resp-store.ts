@@ -146,7 +146,7 @@ export class RespStore implements RemovingStore {
     const deadline = performance.now() + this.#known.patience.operationMs;
     let node = this.#first();
     let error = 'NO_NODE';
-    for (let redirects = 0; performance.now() < deadline; ) {
+    for (let redirects = 0; performance.now() < deadline;) {
       if (await search.others(deadline)) {
         node = this.#first();
         continue;

@@ -31,7 +31,7 @@ const command = { name: 'rdb', text: `#!${nodePath}\nimport('./cli.mjs');\n` } a
  * Node.js 24 has `using`, but esbuild would replace it. In a loop, that replacement throws the error
  * of one iteration again in all later ones, so no retry could succeed.
  */
-export const nodeTarget = { target: 'node24', supported: { using: true } } as const;
+export const nodeTarget = { target: 'node26', supported: { using: true } } as const;
 
 const licencesName = 'LICENSES';
 

@@ -26,7 +26,7 @@ export async function sendRandomPipelines(ports: NodePorts, random: () => number
   const { hostileMs, erraticCommandsMax, erraticStayMs } = soakLimits;
   const nextLine = (): string =>
     `${chooseOne(commands, random).replaceAll('@', () => chooseOne(keys, random))}\r\n`;
-  for (const endMs = performance.now() + hostileMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + hostileMs; performance.now() < endMs;) {
     const socket = connect({ port: chooseOne([ports.any, ports.resp], random), host: localhost });
     // The node may be the target of a fault.
     socket.on('error', () => {});

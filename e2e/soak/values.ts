@@ -35,7 +35,7 @@ export function describeDamage(value: string): string {
   const number = Number(value.slice(0, digits));
   const whole = makeValue(Number.isInteger(number) ? number : 0, value.length);
   const parts: string[] = [];
-  for (let at = 0; at < value.length && parts.length < damagesShown; ) {
+  for (let at = 0; at < value.length && parts.length < damagesShown;) {
     if (value[at] === whole[at]) {
       at++;
       continue;

@@ -5,8 +5,7 @@ import { seededRandom } from '@r-db/proto/seeded-random.ts';
 export type SpecPatch = Readonly<Record<string, unknown>>;
 
 export type Edit =
-  | { readonly kind: 'patch'; readonly spec: SpecPatch }
-  | { readonly kind: 'kill-operator' };
+  { readonly kind: 'patch'; readonly spec: SpecPatch } | { readonly kind: 'kill-operator' };
 
 export interface EditBounds {
   readonly nodesMax: number;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { helpText } from './help.ts';
 import { editDistance, nearest } from './nearest.ts';
@@ -87,9 +87,9 @@ describe('settings', () => {
     expect(() => read({}, ['--threads', 'x'])).to.throw(/--threads RDB_THREADS is "x"/);
   });
 
-  it('only throws errors that name the setting', () => {
+  it('only throws errors that name the setting', async () => {
     const names = settingKeys.map((key) => settings[key].name);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...names), fc.string(), (name, value) => {
         try {
           read({ [name]: value });

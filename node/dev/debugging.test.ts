@@ -192,7 +192,7 @@ describe('docs/debugging.md', function () {
     mkdirSync(build, { recursive: true });
     writeFileSync(
       file,
-      `import fc from 'fast-check';
+      `import * as fc from 'fast-check';
 it('of a shard survive', () => fc.assert(fc.property(fc.nat(), (n) => n < 1_000)));\n`,
     );
     try {

@@ -75,7 +75,7 @@ describe('a local cluster whose memory is full', function () {
     const kept: number[] = [];
     let next = 0;
     const writeUntilFull = async (): Promise<void> => {
-      for (let refusals = 0; refusals < 20; ) {
+      for (let refusals = 0; refusals < 20;) {
         const key = next++;
         const answer = await client.set(`k${key}`, contentOf(key, bytes)).catch(String);
         if (answer === 'OK') kept.push(key);

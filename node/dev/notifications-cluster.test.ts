@@ -46,7 +46,7 @@ describe('keyspace notifications of a cluster', function () {
   ): Promise<void> => {
     const names = Array.from({ length: 60 }, (_, index) => `${event}:${index}`);
     const writes = new Map<string, number>();
-    for (let missing = names; missing.length > 0; ) {
+    for (let missing = names; missing.length > 0;) {
       await Promise.all(missing.map(write));
       for (const name of missing) writes.set(name, (writes.get(name) ?? 0) + 1);
       // An event is lost if its leader ends at the same time. So don't wait for all of them.

@@ -62,7 +62,7 @@ export class ArenaShards {
 
   shardNumbers(): readonly number[] {
     const shards: number[] = [];
-    for (let cell = 0; cell < engineLimits.cellCount; ) {
+    for (let cell = 0; cell < engineLimits.cellCount;) {
       const shard = this.#exports.shardNumberOfSlot(cell * slotsPerCell);
       shards.push(shard);
       cell = Math.max(cell + 1, this.#exports.endCellOfShard(shard));

@@ -4,7 +4,7 @@
  */
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { frame, type Harness, makeHarness, run, runBytes } from './testing/engine-harness.ts';
 
@@ -66,7 +66,7 @@ const steps = fc.array(
 );
 
 describe('runs of plain commands', () => {
-  it('have the same replies as single commands, with more data than the caches hold', () => {
+  it('have the same replies as single commands, with more data than the caches hold', async () => {
     const harness = makeHarness();
     const model = new Map<string, string>();
     for (let index = 0; index < keys; index++) {
@@ -74,7 +74,7 @@ describe('runs of plain commands', () => {
       model.set(keyOf(index), `value of ${index}`);
     }
     expect(harness.engine.memoryStatistics().used).to.be.greaterThan(touchedBytes);
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (list) => {
         const bytes = Buffer.concat(list.map(({ words }) => frame(...words)));
         const right = list.map((step) => step.expect(model)).join('');
@@ -165,11 +165,13 @@ describe('prefetching', () => {
     return harness;
   }
 
-  it('changes nothing, whatever the chunks contain', () => {
+  it('changes nothing, whatever the chunks contain', async () => {
     const harness = filled();
     const { engine, arena } = harness;
     const { records, index } = engine.memoryStatistics();
-    fc.assert(fc.property(fc.array(chunk, { maxLength: 100 }), (list) => look(harness, list)));
+    await fc.assert(
+      fc.property(fc.array(chunk, { maxLength: 100 }), (list) => look(harness, list)),
+    );
     expect(engine.memoryStatistics()).to.include({ records, index });
     let there = 0;
     for (let shard = 0; shard < arena.options.shards; shard++) {
@@ -179,7 +181,7 @@ describe('prefetching', () => {
     expect(run(harness, ['GET', keyOf(7)])).to.equal('$1\r\n7\r\n');
   });
 
-  it('lets the first command of a pipeline run, whatever follows it', () => {
+  it('lets the first command of a pipeline run, whatever follows it', async () => {
     const harness = filled();
     const { engine } = harness;
     const first = frame('STRLEN', keyOf(keys - 1));
@@ -191,7 +193,7 @@ describe('prefetching', () => {
       ),
       { maxLength: 40 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(rest, (parts) => {
         const bytes = Buffer.concat([first, ...parts]);
         const connection = engine.openConnection();

@@ -1,6 +1,6 @@
 import { keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { engineLimits } from './limits.ts';
 import {
@@ -140,8 +140,8 @@ describe('compaction', function () {
 describe('scattered free memory', function () {
   this.timeout(120_000);
 
-  it('is joined, so that writes fail only if the memory is really used up', () => {
-    fc.assert(
+  it('is joined, so that writes fail only if the memory is really used up', async () => {
+    await fc.assert(
       fc.property(fc.array(phase, { minLength: 2, maxLength: 5 }), fc.integer(), (phases, seed) => {
         const tenant = new Tenant();
         const random = randomOf(seed);

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import {
   compactWhole,
@@ -274,7 +274,7 @@ describe('compression', function () {
     compressWhole(harness);
     compactWhole(harness);
     const set = (key: string, value: string) => run(harness, ['SET', key, value]);
-    for (let index = 0; set(`${index}`, 'x'.repeat(5_000)) === '+OK\r\n'; ) index++;
+    for (let index = 0; set(`${index}`, 'x'.repeat(5_000)) === '+OK\r\n';) index++;
     let replaced = 0;
     while (set(`key:${replaced}`, jsonOf(replaced)) === '+OK\r\n') replaced++;
     expect(replaced).to.be.within(1_000, 19_000);
@@ -301,7 +301,7 @@ describe('compression', function () {
         .map(([part, times]) => part.repeat(times)),
     );
     const rounds = fc.array(fc.dictionary(fc.constantFrom(...words), value), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(rounds, (some) => {
         const harness = makeHarness({ reservedBytes: 24 << 20, budgetBytes: 16 << 20 }, module);
         harness.engine.setCompression(true);

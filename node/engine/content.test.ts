@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { problemOfContent } from './content.ts';
 import { EngineError } from './engine-error.ts';
@@ -75,14 +75,14 @@ describe('the check of contents', () => {
       expect(isRefused(changed, other)).to.equal(true);
     });
 
-    it(`rejects exactly what an engine rejects: ${form}`, () => {
+    it(`rejects exactly what an engine rejects: ${form}`, async () => {
       const bytes = whole[form];
       // Most of the content is one long value. Only changes in headers can make it invalid.
       const places = fc.oneof(
         fc.integer({ min: 0, max: 310 }),
         fc.integer({ min: 0, max: bytes.length - 1 }),
       );
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.array(fc.tuple(places, fc.integer({ min: 0, max: 255 })), { maxLength: 3 }),
           fc.option(places, { nil: bytes.length }),

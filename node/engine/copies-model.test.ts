@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { Model } from './testing/command-model.ts';
 import {
@@ -194,8 +194,8 @@ describe('copies compared with a simple model', function () {
   this.timeout(60_000);
   const actions = fc.array(action, { minLength: 1, maxLength: 30 });
 
-  it('are equal after any commits, rollbacks and cuts, and leak no memory', () => {
-    fc.assert(
+  it('are equal after any commits, rollbacks and cuts, and leak no memory', async () => {
+    await fc.assert(
       fc.property(actions, (some) => {
         const cluster = new Cluster(undefined);
         for (const one of some) cluster.act(one);
@@ -207,7 +207,7 @@ describe('copies compared with a simple model', function () {
 
   it('are equal with long values and chained tables, too', async () => {
     const module = await narrowModule();
-    fc.assert(
+    await fc.assert(
       fc.property(actions, (some) => {
         const cluster = new Cluster(module);
         for (const one of some) cluster.act(one);
@@ -220,7 +220,7 @@ describe('copies compared with a simple model', function () {
   it('are equal if some of them compress their values', async () => {
     const module = await poisonModule();
     const compresses = fc.array(fc.boolean(), { minLength: 3, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(actions, compresses, (some, each) => {
         const cluster = new Cluster(module, each);
         for (const one of some) cluster.act(one);

@@ -318,7 +318,7 @@ export class Copies {
     const exports = this.#exports;
     const before = exports.effectsOf(this.#thread) >>> 0;
     const keptBefore = exports.keptBytes(this.#thread) >>> 0;
-    for (let at = start; at < content.length; ) {
+    for (let at = start; at < content.length;) {
       const end = Math.min(content.length, at + engineLimits.exchangeWindowBytes);
       this.#bytes.set(content.subarray(at, end), this.#window);
       const behind = content.length - end;

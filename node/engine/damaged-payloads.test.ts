@@ -1,5 +1,5 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { sealPayload } from './testing/dump-payload.ts';
 import {
@@ -66,11 +66,11 @@ const damage = fc.record({
 describe('damaged payloads with a valid checksum', function () {
   this.timeout(120_000);
 
-  it('neither stop the engine nor leak memory', () => {
+  it('neither stop the engine nor leak memory', async () => {
     const damages = fc.array(damage, { minLength: 1, maxLength: 4 });
     const payload = fc.constantFrom(...makePayloads());
     const harness = makeHarness();
-    fc.assert(
+    await fc.assert(
       fc.property(payload, damages, (original, some) => {
         const bytes = [...original];
         for (const { at, removed, added } of some) {

@@ -10,7 +10,7 @@ const members = Array.from({ length: engineLimits.sliceMembers + 1 }, (_, index)
 /** In the memory behind, the link between two free records looks like the header of a record with a long value. */
 function fillFirstMemory({ engine }: Harness): void {
   const linksLookLong = 1 << 24;
-  for (let address = 0; address < linksLookLong; ) {
+  for (let address = 0; address < linksLookLong;) {
     address = engine.allocateBuffer(30_000);
     expect(address).to.be.greaterThan(0);
   }

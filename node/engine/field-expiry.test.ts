@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import {
   compactWhole,
@@ -25,7 +25,7 @@ describe('fields that expire', function () {
   it('behave like those of a plain model', async () => {
     const modules = [undefined, await pagedModule()];
     const actions = fc.array(action, { minLength: 1, maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(actions, fc.constantFrom(...modules), (some, module) => {
         const harness = makeHarness({ shards: 1 }, module);
         const model = new FieldModel();

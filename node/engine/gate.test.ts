@@ -5,7 +5,7 @@
  */
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { instantiate } from './exports.ts';
 import type { Serving } from './shard-functions.ts';
@@ -206,7 +206,7 @@ describe('the gate', function () {
       seals: fc.boolean(),
       serving,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(history, ({ replicated, writes, seals, serving: last }) => {
         const prepare = (harness: Harness): void => {
           harness.engine.publish(0, leader);

@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { Glob } from './glob.ts';
 
@@ -73,11 +73,11 @@ describe('glob', () => {
     expect(matches('[\\P]ort', 'port', true)).to.equal(false);
   });
 
-  it('agrees with a simple recursion, at once and in slices of any length', () => {
+  it('agrees with a simple recursion, at once and in slices of any length', async () => {
     const alphabet = ['a', 'b', 'B', 'c', 'Z', '*', '?', '[', ']', '^', '-', '\\', '\x00', '\xfe'];
     const text = (maxLength: number) =>
       fc.array(fc.constantFrom(...alphabet), { maxLength }).map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(text(12), text(9), fc.boolean(), fc.nat(5), (pattern, input, fold, steps) => {
         const glob = new Glob(bytes(pattern), { ignoreCase: fold });
         const wanted = model(pattern, input, fold);

@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { CollectionModel, collectionCommand } from './testing/collection-model.ts';
 import { effectsOfCut } from './testing/effects.ts';
@@ -134,7 +134,7 @@ describe('copies of large hashes and sets', function () {
   it('have the same bytes after commits, rollbacks, snapshots and sweeps', async () => {
     const modules = [undefined, await pagedModule()];
     const actions = fc.array(action, { minLength: 1, maxLength: 50 });
-    fc.assert(
+    await fc.assert(
       fc.property(actions, fc.constantFrom(...modules), (some, module) => {
         const copies = new Copies(module);
         for (const one of some) copies.act(one);

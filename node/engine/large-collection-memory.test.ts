@@ -109,7 +109,7 @@ describe('the memory of large hashes and sets', function () {
     const harness = makeHarness({ shards: 1, reservedBytes: 48 << 20, budgetBytes: 24 << 20 });
     let fields = 0;
     // Compaction makes room for pages of other lengths, as in a node.
-    for (let refused = 0; refused < 3; ) {
+    for (let refused = 0; refused < 3;) {
       if (addFields(harness, 'h', 50, fields, 300) === ':50\r\n') fields += 50;
       else refused++;
       if (refused > 0) compactWhole(harness);

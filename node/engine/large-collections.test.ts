@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { CollectionModel, collectionCommand } from './testing/collection-model.ts';
 import {
@@ -51,7 +51,7 @@ describe('large hashes and sets', function () {
   it('behave like plain maps, and leave no pages behind', async () => {
     const modules = [undefined, await pagedModule()];
     const actions = fc.array(action, { minLength: 1, maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(actions, fc.constantFrom(...modules), (some, module) => {
         const harness = makeHarness({ shards: 1 }, module);
         const model = new CollectionModel();

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import lz4 from 'lz4js';
 import { before, describe, it } from 'mocha';
 import { compileEngine } from './build.ts';
@@ -59,8 +59,8 @@ describe('LZ4 blocks', function () {
     return length === 0 ? undefined : bytes.slice(to, to + length);
   }
 
-  it('are read by a library, and read back', () => {
-    fc.assert(
+  it('are read by a library, and read back', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const encoded = encode(value, value.length + 300);
         expect(encoded, 'there is room for any block').not.to.equal(undefined);
@@ -75,8 +75,8 @@ describe('LZ4 blocks', function () {
     );
   });
 
-  it('of a library are read', () => {
-    fc.assert(
+  it('of a library are read', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const encoded = new Uint8Array(value.length * 2 + 64);
         const length = lz4.compressBlock(value, encoded, 0, value.length, new Uint32Array(65_536));
@@ -90,8 +90,8 @@ describe('LZ4 blocks', function () {
     );
   });
 
-  it('never exceed their limit', () => {
-    fc.assert(
+  it('never exceed their limit', async () => {
+    await fc.assert(
       fc.property(values, fc.nat(3_000), (value, bytesMax) => {
         const encoded = encode(value, bytesMax);
         const whole = encode(value, value.length + 300)?.length ?? 0;

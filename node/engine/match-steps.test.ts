@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { Glob } from './glob.ts';
 import { type Harness, makeHarness, run } from './testing/engine-harness.ts';
@@ -26,13 +26,13 @@ describe('patterns in the engine', () => {
     }
   });
 
-  it('match the same texts as in JavaScript', () => {
+  it('match the same texts as in JavaScript', async () => {
     const harness = makeHarness();
     const parts = fc.constantFrom(...'aab***?[]^-\\', 'c'.repeat(17));
     const texts = fc.array(parts, { maxLength: 6 }).map((chosen) => chosen.join(''));
     const matches = (pattern: string, text: string) =>
       new Glob(Buffer.from(pattern)).matches(Buffer.from(text));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, texts, (pattern, text) => {
         const key = `{t}${text}`;
         run(harness, ['SADD', key, text]);

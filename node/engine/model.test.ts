@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { commands } from './redis-commands.ts';
 import { Model } from './testing/command-model.ts';
@@ -59,9 +59,9 @@ describe('the engine compared with a simple model', function () {
   this.timeout(30_000);
   const steps = fc.array(step, { minLength: 1, maxLength: 12 });
 
-  it('runs every command of the engine', () => {
+  it('runs every command of the engine', async () => {
     const generated = new Set(
-      fc.sample(command, { seed: 1, numRuns: 3_000 }).map(([name]) => name),
+      (await fc.sample(command, { seed: 1, numRuns: 3_000 })).map(([name]) => name),
     );
     const ofEngine = commands
       // transactions.test.ts runs random commands in transactions, and collections.test.ts in node/resp/testing
@@ -76,8 +76,8 @@ describe('the engine compared with a simple model', function () {
     expect(ofEngine.filter((name) => !generated.has(name))).to.deep.equal([]);
   });
 
-  it('has the same replies, and leaks no memory', () => {
-    fc.assert(
+  it('has the same replies, and leaks no memory', async () => {
+    await fc.assert(
       fc.property(steps, (some) => {
         const harness = makeHarness({
           valueBytesMax,
@@ -93,7 +93,7 @@ describe('the engine compared with a simple model', function () {
 
   it('has the same replies with long values and chained tables, too', async () => {
     const module = await narrowModule();
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (some) => {
         const harness = makeHarness(
           { valueBytesMax, reservedBytes: 24 << 20, budgetBytes: 16 << 20 },
@@ -108,7 +108,7 @@ describe('the engine compared with a simple model', function () {
 
   it('has the same replies if all values are compressed', async () => {
     const modules = [await poisonModule(), await narrowModule()];
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.constantFrom(...modules), (some, module) => {
         const harness = makeHarness(
           { valueBytesMax, reservedBytes: 24 << 20, budgetBytes: 16 << 20 },
@@ -122,8 +122,8 @@ describe('the engine compared with a simple model', function () {
     );
   });
 
-  it('refuses whole commands if memory is short, and continues', () => {
-    fc.assert(
+  it('refuses whole commands if memory is short, and continues', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 30 }), (some) => {
         const harness = makeHarness({
           valueBytesMax,

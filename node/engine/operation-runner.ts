@@ -145,7 +145,7 @@ export class OperationRunner {
       this.#result.start = at;
       this.#exports.batch(this.#thread, at, end, nowMs, monotonicMs);
       const last = this.#outputAddress + this.#result.outputEnd;
-      for (let from = this.#outputAddress; from < last; ) {
+      for (let from = this.#outputAddress; from < last;) {
         const { result, length, pinned, seen } = readResult(
           this.#data,
           this.#bytes,

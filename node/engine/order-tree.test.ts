@@ -70,7 +70,7 @@ describe('trees of large collections', function () {
       const harness = makeHarness({ shards: 1, reservedBytes: 16 << 20, budgetBytes: 6 << 20 });
       let elements = 0;
       // Compaction makes room for pages of other lengths, as in a node.
-      for (let refused = 0; refused < 3; ) {
+      for (let refused = 0; refused < 3;) {
         if (run(harness, make(elements)).startsWith(':')) elements += 100;
         else refused++;
         if (refused > 0) compactWhole(harness);

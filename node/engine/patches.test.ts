@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { problemOfContent } from './content.ts';
 import { EngineError } from './engine-error.ts';
@@ -234,7 +234,7 @@ describe('a patch with edits', () => {
     }
   });
 
-  it('makes the same value from any changes, and is never longer than that', () => {
+  it('makes the same value from any changes, and is never longer than that', async () => {
     const [one, two] = [leader(), follower()];
     const change = fc.record({
       position: fc.integer({ min: 0, max: text.length + 50 }),
@@ -253,7 +253,7 @@ describe('a patch with edits', () => {
       two.engine.publish(0, { role: 'elsewhere' });
     });
     let term = 1;
-    fc.assert(check);
+    await fc.assert(check);
   });
 });
 

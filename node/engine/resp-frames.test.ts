@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { engineLimits } from './limits.ts';
 import { frame, type Harness, makeHarness, runBytes } from './testing/engine-harness.ts';
@@ -55,8 +55,8 @@ describe('frames of the Redis protocol', function () {
   // Only a hanging test needs longer, also on a busy machine.
   this.timeout(120_000);
 
-  it('have the same replies, however they are split', () => {
-    fc.assert(
+  it('have the same replies, however they are split', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 20 }), cuts, (commands, places) => {
         const bytes = Buffer.concat(commands.map((words) => frame(...words)));
         expect(inPieces(bytes, places)).to.deep.equal(whole(bytes));
@@ -65,7 +65,7 @@ describe('frames of the Redis protocol', function () {
     );
   });
 
-  it('can contain any bytes and any damage, however they are split', () => {
+  it('can contain any bytes and any damage, however they are split', async () => {
     const alphabet = fc.constantFrom(...'*$+-:\r\n0129 "\'\\xGETSadkey'.split(''));
     const noise = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
@@ -79,7 +79,7 @@ describe('frames of the Redis protocol', function () {
         for (const [at, byte] of changes) bytes[at % bytes.length] = byte;
         return bytes;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(noise, damaged), cuts, (bytes, places) => {
         expect(inPieces(bytes, places)).to.deep.equal(whole(bytes));
       }),

@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { Glob } from './glob.ts';
 import { frame, type Harness, makeHarness, runBytes } from './testing/engine-harness.ts';
@@ -55,8 +55,8 @@ describe('scan', function () {
     expect(new Set(names).size).to.equal(12_000);
   });
 
-  it('returns every key that exists all the time, while tables grow, split and shrink', () => {
-    fc.assert(
+  it('returns every key that exists all the time, while tables grow, split and shrink', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(2000),
         fc.integer({ min: 1, max: 300 }),

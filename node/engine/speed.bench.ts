@@ -38,7 +38,7 @@ function runChunk(bytes: Buffer): void {
 function measure(name: string, chunks: readonly Buffer[], commands: number): void {
   const slices: number[] = [];
   let next = 0;
-  for (let done = 0; done < commands; ) {
+  for (let done = 0; done < commands;) {
     const start = process.hrtime.bigint();
     let slice = 0;
     for (; slice < 200 * pipeline; slice += pipeline) {

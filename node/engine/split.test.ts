@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { EngineError } from './engine-error.ts';
 import { cellOfCursor } from './scan-cursor.ts';
@@ -188,8 +188,8 @@ describe('splitting shards', function () {
   this.timeout(60_000);
   const actions = fc.array(action, { minLength: 1, maxLength: 30 });
 
-  it('changes no reply, scan or snapshot, and leaks no memory', () => {
-    fc.assert(
+  it('changes no reply, scan or snapshot, and leaks no memory', async () => {
+    await fc.assert(
       fc.property(actions, (some) => {
         const cluster = new Cluster();
         for (const one of some) cluster.act(one);
@@ -201,7 +201,7 @@ describe('splitting shards', function () {
 
   it('works with long values, chained tables and constant compaction, too', async () => {
     const module = await narrowModule();
-    fc.assert(
+    await fc.assert(
       fc.property(actions, (some) => {
         const cluster = new Cluster(module);
         for (const one of some) cluster.act(one);

@@ -45,10 +45,4 @@ export interface StatisticsFunctions {
  * - `reserved`: the address space
  */
 export type MemoryKind =
-  | 'budget'
-  | 'used'
-  | 'touched'
-  | 'records'
-  | 'index'
-  | 'buffers'
-  | 'reserved';
+  'budget' | 'used' | 'touched' | 'records' | 'index' | 'buffers' | 'reserved';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { Model } from './testing/command-model.ts';
 import {
@@ -151,11 +151,11 @@ describe('transactions', () => {
     expectNoLeak(harness);
   });
 
-  it('have the same replies as single commands', () => {
+  it('have the same replies as single commands', async () => {
     // JavaScript runs some of their subcommands, so they can't be in a transaction.
     const queued = command.filter(([name]) => name !== 'OBJECT' && name !== 'MEMORY');
     const commands = fc.array(queued, { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(commands, { maxLength: 4 }), fc.boolean(), (queues, inOneCall) => {
         const harness = makeHarness({ valueBytesMax: 200_000 });
         const model = new Model(200_000);

@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { attachEngine, createArena } from './engine.ts';
 import { Model } from './testing/command-model.ts';
@@ -33,7 +33,7 @@ describe('batches of a twin', function () {
 
   it('are invisible while frozen, and leave no trace after a rollback', async () => {
     const module = await poisonModule();
-    fc.assert(
+    await fc.assert(
       fc.property(commands, commands, (first, second) => {
         const harness = makeHarness({ reservedBytes: 24 << 20, budgetBytes: 16 << 20 }, module);
         const { engine } = harness;

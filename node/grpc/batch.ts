@@ -170,7 +170,7 @@ class BatchRun {
     const { time } = this.#context;
     const waiting: Pending[] = [];
     const parkedShards = new Set<number>();
-    for (let from = 0; from < pending.length; ) {
+    for (let from = 0; from < pending.length;) {
       if (from > 0 && time.isOver) {
         // In a later turn, a split could let the rest overtake the operations that wait.
         if (waiting.length > 0) return [...waiting, ...pending.slice(from)];
@@ -186,7 +186,7 @@ class BatchRun {
   #runSlice(pending: readonly Pending[], parkedShards: Set<number>, waiting: Pending[]): void {
     this.#generations.clear();
     let readsMax = firstReadsMax;
-    for (let from = 0; from < pending.length; ) {
+    for (let from = 0; from < pending.length;) {
       const group = this.#takeGroup(pending, from, readsMax);
       const parked = this.#runGroup(group, parkedShards, waiting);
       // The engine executes nothing after an operation that parks. Later operations on other shards

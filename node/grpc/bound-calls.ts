@@ -133,7 +133,7 @@ export function boundCall(
     refusal.refuseRest(noRoom);
     return false;
   };
-  stream.on('data', (chunk: Buffer) => {
+  stream.on('data', (chunk: Buffer<ArrayBuffer>) => {
     share.release(chunk.length);
     if (refusal.isRefused || !share.reserve(requests.add(chunk))) return refusal.refuseRest(noRoom);
     for (const decode of decoders) decode.call(stream, chunk);

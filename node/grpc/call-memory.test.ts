@@ -93,7 +93,7 @@ describe('memory of gRPC calls', () => {
     expect(server.callBytes()).to.be.above(callBytesMax / 2);
     // Silent calls are cut off in favour of active ones.
     const value = Buffer.alloc(2 * mebibyte, 'v');
-    for (let isTaken = false; !isTaken; ) {
+    for (let isTaken = false; !isTaken;) {
       isTaken = await callUnary(
         keyValue,
         keyValue.set,

@@ -10,7 +10,7 @@ import {
 import { keyToShard } from '@r-db/proto/slots.ts';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, it } from 'mocha';
 import { UserDirectory } from '../access/user-directory.ts';
 import type { EncodedRun } from '../engine/encoded-batches.ts';
@@ -179,7 +179,7 @@ describe('encoded batches', () => {
       consistency: fc.constantFrom(0, 0, 0, Consistency.LINEARIZABLE, Consistency.ANY_REPLICA),
     });
     await fc.assert(
-      fc.asyncProperty(batch, async (made) => {
+      fc.property(batch, async (made) => {
         await expectSameAnswer(BatchRequest.encode({ ...made, requestId: undefined }).finish());
       }),
       { numRuns: randomRuns(2000) },
@@ -202,7 +202,7 @@ describe('encoded batches', () => {
         await expectSame([setOf('a', 'y'.repeat(100_000)), getOf('a')]);
         await expectSame([setOf('b', 'new'), ...Array.from({ length: 40 }, () => getOf('b'))]);
         await expectSame([...Array.from({ length: 8 }, () => appendTo('c')), getOf('c')]);
-        await fc.assert(fc.asyncProperty(fc.array(anyOperation, { maxLength: 40 }), expectSame), {
+        await fc.assert(fc.property(fc.array(anyOperation, { maxLength: 40 }), expectSame), {
           numRuns: randomRuns(400),
         });
       });
@@ -212,7 +212,7 @@ describe('encoded batches', () => {
   it('get the same answers if they are damaged', async () => {
     const damages = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(anyOperation, { minLength: 1, maxLength: 4 }),
         damages,
         async (operations, bytes) => {

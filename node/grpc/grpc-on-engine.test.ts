@@ -13,7 +13,7 @@ import {
 import { keyToShard } from '@r-db/proto/slots.ts';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { after, before, describe, it } from 'mocha';
 import { attachEngine, createArena } from '../engine/engine.ts';
 import type { Engine } from '../engine/types.ts';
@@ -208,7 +208,7 @@ describe('gRPC over the engine', () => {
     let number = 1n;
     const lists = fc.array(operationArbitrary(), { maxLength: 20 });
     await fc.assert(
-      fc.asyncProperty(lists, lists, async (repeated, between) => {
+      fc.property(lists, lists, async (repeated, between) => {
         number += 100n;
         const prefix = `repeated:${number}:`;
         const id = { session: Buffer.alloc(16), number, answeredBelow: number };
@@ -248,7 +248,7 @@ describe('gRPC over the engine', () => {
     await using other = await startGrpcHarness(model.asEngine());
     let run = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(operationArbitrary(), { maxLength: 60 }), async (made) => {
+      fc.property(fc.array(operationArbitrary(), { maxLength: 60 }), async (made) => {
         const prefix = `model:${run++}:`;
         const operations = made.map((make) => make(prefix));
         const both = await Promise.all(

@@ -30,7 +30,7 @@ export class RequestMemory {
   /** Returns the memory that these bytes need, in bytes. */
   add(chunk: Uint8Array): number {
     let weight = 0;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#missing > 0) {
         const taken = Math.min(this.#missing, chunk.length - at);
         const before = this.#bytesWhenDecompressed(this.#length - this.#missing);

@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { callBytes, callStreamBytes } from './limits.ts';
 import { screenCalls } from './screen-calls.ts';
@@ -45,7 +45,7 @@ describe('hostile gRPC calls', () => {
     await using harness = await startGrpcHarness(new MemoryEngine({ shards: 1 }).asEngine());
     const calls = fc.tuple(fc.constantFrom(...paths), headers, fc.array(frames, { maxLength: 4 }));
     await fc.assert(
-      fc.asyncProperty(calls, async ([path, others, rest]) => {
+      fc.property(calls, async ([path, others, rest]) => {
         const socket = connect(harness.server.port, '127.0.0.1').on('error', () => undefined);
         socket.write(Buffer.concat([beginCall(path, others), ...rest]));
         await new Promise((resolve) => socket.once('data', resolve).once('close', resolve));

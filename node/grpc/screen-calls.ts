@@ -16,7 +16,7 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
   const listeners = server.listeners('stream');
   const refused = new RefusedCalls();
   server.removeAllListeners('stream');
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers, flags) => {
     stream.on('error', ignoreError);
     // The call was cancelled in the packet that began it. An answer would throw.
     if (stream.destroyed || stream.closed) return;
@@ -29,7 +29,7 @@ export function screenCalls(server: Http2Server, onFault: (fault: unknown) => vo
     }
     if (isTooLong(String(used['grpc-timeout']))) delete used['grpc-timeout'];
     try {
-      for (const listener of listeners) listener.call(server, stream, used);
+      for (const listener of listeners) listener.call(server, stream, used, flags, []);
     } catch (fault) {
       stream.destroy();
       onFault(fault);

@@ -1,19 +1,19 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { readScanToken, readVersion, writeScanToken, writeVersion } from './tokens.ts';
 
 const generation = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 
 describe('versions and tokens', () => {
-  it('are read as they were written', () => {
-    fc.assert(
+  it('are read as they were written', async () => {
+    await fc.assert(
       fc.property(generation, fc.bigInt({ min: 0n, max: 2n ** 48n - 1n }), (g, version) => {
         const given = { generation: g, version };
         expect(readVersion(writeVersion(given))).to.deep.equal(given);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 1023 }),
         generation,

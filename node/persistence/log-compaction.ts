@@ -48,7 +48,7 @@ export class LogCompaction {
 
   async #shortenLog({ logBytes, roundFrom }: Record<'logBytes' | 'roundFrom', number>) {
     const { index, bytesMin, log, moveCopy } = this.#options;
-    for (let bytes = logBytes; index.oldest !== undefined; ) {
+    for (let bytes = logBytes; index.oldest !== undefined;) {
       const excess = bytes / Math.max(bytesMin, index.cutBytes * limits.compactGrowth) - 1;
       if (excess <= 0) return await this.#rewriteSlowCopy();
       // Otherwise fast writes could fill the disk, and then nothing could be stored again.

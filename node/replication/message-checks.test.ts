@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { epoch, generation, incarnation } from './core/identity.ts';
 import type { MessageBody } from './core/replica-messages.ts';
@@ -136,7 +136,7 @@ describe('messages of a peer', () => {
     checkHeartbeat({ ...beat, echoedMark: 1_000 }, recipient);
   });
 
-  it('are rejected with a reason after any change, and never end the process', () => {
+  it('are rejected with a reason after any change, and never end the process', async () => {
     const writer = new WireWriter(256);
     const led = [{ shard: 1, epoch: epoch(1), generation: generation(1) }];
     writeHeartbeat(writer, { number: 1, promiseMs: 9, tableVersion: 1, led, echoedMark: 3 }, 5);
@@ -151,7 +151,7 @@ describe('messages of a peer', () => {
         return length % 3 === 0 ? copy.subarray(0, length) : copy;
       });
     const random = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(changed, random), (frame) => {
         try {
           readAsNode(frame);
@@ -159,7 +159,7 @@ describe('messages of a peer', () => {
           if (!(error instanceof BrokenFrame) && !(error instanceof RangeError)) throw error;
         }
       }),
-      { numRuns: randomRuns(30_000), includeErrorInReport: true },
+      { numRuns: randomRuns(30_000) },
     );
   });
 });

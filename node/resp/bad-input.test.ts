@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveResp } from '../server/testing/serve-resp.ts';
@@ -48,7 +48,7 @@ describe('bad input over a socket', () => {
   it('leads to replies or a closed connection, never to a crash or a leak', async () => {
     await using served = await serveResp();
     await fc.assert(
-      fc.asyncProperty(nearlyResp, fc.integer({ min: 1, max: 50 }), async (bytes, cut) => {
+      fc.property(nearlyResp, fc.integer({ min: 1, max: 50 }), async (bytes, cut) => {
         await using client = await RawClient.connect(served.port);
         client.send(bytes.subarray(0, cut));
         await new Promise(setImmediate);

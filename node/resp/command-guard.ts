@@ -189,7 +189,7 @@ export class CommandGuard {
     let at = start;
     client.tracking?.keepState();
     const commandsMax = client.user.isLoggedIn ? accessLimits.stepCommandsMax : 1;
-    for (let left = commandsMax; at < bytes.length && left > 0; ) {
+    for (let left = commandsMax; at < bytes.length && left > 0;) {
       left -= bytes[at] === star ? 1 : accessLimits.inlineCommandCost;
       const end = readCommand(bytes, at, client.user);
       if (end === at || findProblem(client) !== undefined || isListenersPing(client)) break;
@@ -287,7 +287,7 @@ function repeatReads(
   end: number,
 ): void {
   tracking.restoreState();
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const next = readCommand(bytes, at);
     if (next === at) return;
     at = next;

@@ -2,7 +2,7 @@
 
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
 import type { ProcessStatistics } from '../runtime/statistics.ts';
@@ -60,10 +60,10 @@ async function sendInParts({ port, statistics }: Node, bytes: Buffer, cuts: read
 async function expectSameReplies(node: Node): Promise<void> {
   const someCuts = fc.array(fc.nat(), { minLength: 1, maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(pipelines, someCuts, async (bytes, cuts) => {
+    fc.property(pipelines, someCuts, async (bytes, cuts) => {
       expect(await sendInParts(node, bytes, cuts)).to.equal(await sendInParts(node, bytes, []));
     }),
-    { numRuns: randomRuns(600), timeout: 10_000, endOnFailure: true },
+    { numRuns: randomRuns(600), plugins: [fc.timeout(10_000)], endOnFailure: true },
   );
 }
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { frameEnd } from './frame.ts';
 
@@ -9,9 +9,9 @@ function encode(words: readonly Uint8Array[]): Buffer {
 }
 
 describe('end of a command', () => {
-  it('is found after any command, whatever follows', () => {
+  it('is found after any command, whatever follows', async () => {
     const words = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(words, fc.uint8Array(), (command, rest) => {
         const bytes = encode(command);
         const all = Buffer.concat([bytes, rest]);

@@ -34,7 +34,7 @@ export function frameEnd(bytes: Uint8Array, start: number, end: number): number 
 
 /** Returns the offset of the last command. From `start` on, the bytes must be whole commands. */
 export function startOfLastFrame(bytes: Uint8Array, start: number): number {
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const next = frameEnd(bytes, at, bytes.length);
     if (next < 0 || next === bytes.length) return at;
     at = next;

@@ -36,7 +36,7 @@ export class InputSpool {
   /** Copies the chunk. Returns false if there is no room. */
   appendChunk(chunk: Uint8Array): boolean {
     if (!this.reserveBytes(chunk.length)) return false;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const room = this.#viewBlock(this.#end, chunk.length - at);
       room.set(chunk.subarray(at, at + room.length));
       at += room.length;

@@ -1,6 +1,6 @@
 /** The engine, the reader of the port `any` and `frameEnd` parse the same bytes. They must agree. */
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { engineLimits } from '../engine/limits.ts';
 import { frame, makeHarness, runBytes } from '../engine/testing/engine-harness.ts';
@@ -45,7 +45,7 @@ describe('the parsers of commands', () => {
   }
 
   // Otherwise a user could run a command that the guard hasn't checked.
-  it('agree on the words of any inline command', () => {
+  it('agree on the words of any inline command', async () => {
     const harness = makeHarness();
     const byte = fc.integer({ min: 0, max: 255 }).filter((code) => code !== 0x0a);
     const part = fc.constantFrom(...' \0\t\r"\'\\xnab4F', '\\x', '\\x22');
@@ -58,7 +58,7 @@ describe('the parsers of commands', () => {
       if (runBytes(harness, command).stop === Stop.ProtocolError) return undefined;
       return runBytes(harness, frame('LRANGE', 'k', '0', '-1')).text;
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word, { maxLength: 3 }), (words) => {
         const line = Buffer.from(`RPUSH k ${words.join(' ')}\n`, 'latin1');
         const command = readInline(line, 0, line.length);

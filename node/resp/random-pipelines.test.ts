@@ -71,7 +71,7 @@ async function runSeed(seed: number, isDirect: boolean): Promise<void> {
       await using client = await connect();
       // The last error can also arrive inside of a long reply.
       let tail = '';
-      client.socket.on('data', (chunk) => {
+      client.socket.on('data', (chunk: Buffer) => {
         tail = (tail + chunk.subarray(-200)).slice(-200);
       });
       const commands = model.nextPipeline();

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { UserReader } from '../access/read-users.ts';
 import { readReply, runCommand } from '../server/testing/expect-replies.ts';
@@ -159,11 +159,15 @@ describe('pipelines under random refusals', () => {
           expect(await runCommand(reader, 'GETDEL', key), key).to.be.oneOf(possible);
         }
       };
-      const property = fc.asyncProperty(fc.tuple(plan, plan), async (plans) => {
+      const property = fc.property(fc.tuple(plan, plan), async (plans) => {
         await runPlans(plans);
         while (refusals.countUsed().some((used) => used !== 0)) await sleep(1);
       });
-      await fc.assert(property, { numRuns: randomRuns(40), timeout: 20_000, endOnFailure: true });
+      await fc.assert(property, {
+        numRuns: randomRuns(40),
+        plugins: [fc.timeout(20_000)],
+        endOnFailure: true,
+      });
     }).timeout(120_000);
   }
 });

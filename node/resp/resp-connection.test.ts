@@ -348,7 +348,7 @@ describe('RESP connection', () => {
       // The server still serves another client, which shows when the first one is blocked.
       await using other = await RawClient.connect(port);
       let sent = -1;
-      for (let same = 0; same < 50; ) {
+      for (let same = 0; same < 50;) {
         await other.expect(['PING'], '+PONG\r\n');
         const now = statistics.sum('outputBytes');
         same = now - sent <= 7 ? same + 1 : 0;

@@ -1,7 +1,7 @@
 /** Room for input can end at any moment. Each command must still get its own reply, and keep all its bytes. */
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, it } from 'mocha';
 import { encode, RawClient } from '../server/testing/raw-client.ts';
 import { serveAny } from '../server/testing/serve-any.ts';
@@ -24,7 +24,7 @@ function makeCommand(lengths: readonly number[]) {
 }
 
 async function expectAllReplies(port: number, { canWait }: { readonly canWait: boolean }) {
-  const property = fc.asyncProperty(pipelines, refusals, async (pipeline, refused) => {
+  const property = fc.property(pipelines, refusals, async (pipeline, refused) => {
     const commands = pipeline.map(makeCommand);
     const choices = refused.values();
     // A whole command without room closes its connection, so it always gets room here.
@@ -40,7 +40,11 @@ async function expectAllReplies(port: number, { canWait }: { readonly canWait: b
     }
     await client.expect(['PING'], '+PONG\r\n');
   });
-  await fc.assert(property, { numRuns: randomRuns(40), timeout: 10_000, endOnFailure: true });
+  await fc.assert(property, {
+    numRuns: randomRuns(40),
+    plugins: [fc.timeout(10_000)],
+    endOnFailure: true,
+  });
 }
 
 describe('a pipeline whose long commands find no room', function () {

@@ -23,7 +23,7 @@ for (const lines of [['LRANGE list 0 49'], ['MULTI', 'LRANGE list 0 19', 'EXEC']
       await using stalled = new AsyncDisposableStack();
       for (let count = 0; count < 50; count++) await runCommand(client, 'RPUSH', 'list', element);
       await runCommand(client, 'RPUSH', 'jobs', ...Array(5_000).fill('j'.repeat(100)));
-      for (let key = 0; await hasMemoryFor(client, 'SET', `key${key}`, element); ) key++;
+      for (let key = 0; await hasMemoryFor(client, 'SET', `key${key}`, element);) key++;
       const commands = Buffer.concat(lines.map((line) => encode(line.split(' '))));
       const addStalledClient = async (): Promise<void> => {
         const reader = await RawClient.connect(served.port);

@@ -38,7 +38,7 @@ async function writeUntil(
   using _compressor = new Compressor(engine);
   using _stop = { [Symbol.dispose]: () => sweeper.stop() };
   let [missed, mostMissed] = [0, 0];
-  for (const endMs = performance.now() + 40_000; !isDone(); ) {
+  for (const endMs = performance.now() + 40_000; !isDone();) {
     expect(performance.now(), 'the work has starved').to.be.below(endMs);
     missed = runBytes(harness, frame('INCR', 'n'), nowMs).consumed > 0 ? 0 : missed + 1;
     mostMissed = Math.max(mostMissed, missed);

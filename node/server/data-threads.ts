@@ -76,7 +76,7 @@ export class DataThreads {
       ],
     });
     worker.on('message', (message: FromThread) => this.#handleMessage(worker, message));
-    worker.on('error', (cause) => {
+    worker.on('error', (cause: Error) => {
       this.#fail(new Error(`data thread ${start.thread} died: ${cause.message}`, { cause }));
     });
     worker.on('exit', (code) => {

@@ -101,7 +101,7 @@ describe('a node with a million keys', function () {
     let error: string | undefined;
     socket.removeAllListeners('data');
     const done = new Promise<void>((resolve) => {
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         const received = Buffer.concat([tail, chunk]);
         error ??= errorIn(received);
         tail = received.subarray(-lastReply.length);

@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { linearizabilityFault, type RegisterOperation } from './linearizability.ts';
 
@@ -45,7 +45,7 @@ describe('linearizabilityFault', () => {
     expect(linearizabilityFault([operation('read', 'z', 0, 1)])).to.contain('never written');
   });
 
-  it('agrees with a search of all orders', () => {
+  it('agrees with a search of all orders', async () => {
     const time = fc.integer({ min: 0, max: 12 });
     const value = fc.constantFrom(undefined, 'a', 'b', 'c');
     const read = fc.tuple(value, time, time).map(([of, a, b]) => {
@@ -58,7 +58,7 @@ describe('linearizabilityFault', () => {
     const history = fc
       .tuple(write('a'), write('b'), write('c'), fc.array(read, { maxLength: 3 }))
       .map(([a, b, c, reads]) => [a, b, c, ...reads]);
-    fc.assert(
+    await fc.assert(
       fc.property(history, (operations) => {
         const fault = linearizabilityFault(operations);
         expect(fault === undefined).to.equal(hasOrder(operations, undefined));

@@ -57,7 +57,7 @@ async function restartFollower(load: Load) {
   const isMember = (): boolean => cluster.store.lease(0)?.inSync.includes(self) === true;
   /** Returns whether the follower joins within this time. */
   const joinsWithin = async (ms: number): Promise<boolean> => {
-    for (const endMs = clock.nowMs + ms; !isMember() && clock.nowMs < endMs; ) {
+    for (const endMs = clock.nowMs + ms; !isMember() && clock.nowMs < endMs;) {
       await clock.runUntil(clock.nowMs + 10);
     }
     if (cluster.failure !== undefined) throw cluster.failure;

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { mock } from 'node:test';
 import { connect } from 'node:tls';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { checkHellos, keyGroups } from './client-hello.ts';
@@ -120,14 +120,14 @@ describe('the hello of a TLS client', () => {
     }
   });
 
-  it('causes no exception with any damage', () => {
+  it('causes no exception with any damage', async () => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
     const property = fc.property(changes, (all) => {
       const bytes = record(buildHello());
       for (const [at, value] of all) bytes[at % bytes.length] = value;
       checkHellos(bytes);
     });
-    fc.assert(property, { numRuns: 5000 });
+    await fc.assert(property, { numRuns: 5000 });
   });
 });
 

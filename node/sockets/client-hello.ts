@@ -104,7 +104,7 @@ interface Entry {
 
 /** Reads a list of extensions or keys. OpenSSL rejects a list whose lengths don't agree. */
 function* readEntries(list: Buffer): Generator<Entry> {
-  for (let at = 2; at + 4 <= list.length; ) {
+  for (let at = 2; at + 4 <= list.length;) {
     const end = at + 4 + list.readUInt16BE(at + 2);
     yield { type: list.readUInt16BE(at), data: list.subarray(at + 4, end) };
     at = end;

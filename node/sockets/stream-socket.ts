@@ -82,7 +82,7 @@ export class StreamSocket implements ByteSocket {
     const socket = this.#socket;
     if (this.#unsentWrites > 0 || this.#queuedBytes === 0 || !socket.writable) return;
     socket.cork();
-    for (let room: number = limits.securePieceBytes; room > 0 && this.#queuedBytes > 0; ) {
+    for (let room: number = limits.securePieceBytes; room > 0 && this.#queuedBytes > 0;) {
       const first = this.#queue[0] as Uint8Array;
       const part = first.subarray(0, room);
       if (part.length === first.length) this.#queue.shift();

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { nextAssignment } from './assignment-steps.ts';
 
@@ -31,10 +31,10 @@ describe('a step from one assignment to another', () => {
     expect(next(['a', 'z'], ['a', 'b'], ['a'])).to.deep.equal(['a', 'b']);
   });
 
-  it('reaches the plan, and keeps every copy in sync until the new ones are', () => {
+  it('reaches the plan, and keeps every copy in sync until the new ones are', async () => {
     const some = (min: number, max: number) =>
       fc.shuffledSubarray(all, { minLength: min, maxLength: max });
-    fc.assert(
+    await fc.assert(
       fc.property(some(1, 5), some(1, 5), (from, planned) => {
         let current: readonly string[] = from;
         let inSync = new Set(from);

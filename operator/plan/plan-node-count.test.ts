@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import { array, assert, integer, property, record } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { limits } from '../limits.ts';
 import { hourMs, loadTraces } from '../testing/load-traces.ts';
@@ -36,13 +36,16 @@ describe('the autoscaler', () => {
     });
   }
 
-  it('changes its direction only after a real change of the load', () => {
-    const steps = array(
-      record({ hours: integer({ min: 1, max: 40 }), percent: integer({ min: 5, max: 100 }) }),
+  it('changes its direction only after a real change of the load', async () => {
+    const steps = fc.array(
+      fc.record({
+        hours: fc.integer({ min: 1, max: 40 }),
+        percent: fc.integer({ min: 5, max: 100 }),
+      }),
       { minLength: 2, maxLength: 8 },
     );
-    assert(
-      property(steps, steps, (memory, cpu) => {
+    await fc.assert(
+      fc.property(steps, steps, (memory, cpu) => {
         const demandAt = (atMs: number): Demand => ({
           memory: 5 * valueAt(memory, atMs),
           cpu: 6 * valueAt(cpu, atMs),

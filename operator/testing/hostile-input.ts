@@ -1,7 +1,7 @@
 /** Generates what the nodes of a tenant can give the operator: figures, replicas and fields of Leases. */
 import { annotationNames } from '@r-db/proto/lease-names.ts';
 import { epochMax, shardsMax, slotCount } from '@r-db/proto/limits.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const last = Number.MAX_SAFE_INTEGER;
 const counts = fc.constantFrom(

@@ -1,11 +1,11 @@
 /** Builds certificates without a valid signature, as harmless examples of the kinds that can be costly. */
-import { generateKeyPairSync, type KeyPairKeyObjectResult, X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
 import { der } from './encode-der.ts';
 
 export const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 export const list = (...members: Buffer[]) => der(0x30, ...members);
 const integer = (bytes: number) => der(2, Buffer.alloc(bytes, 1));
-export const keyOf = (pair: KeyPairKeyObjectResult): Buffer =>
+export const keyOf = (pair: { readonly publicKey: KeyObject }): Buffer =>
   pair.publicKey.export({ type: 'spki', format: 'der' });
 export const curveKey = (namedCurve: string, paramEncoding: 'named' | 'explicit' = 'named') =>
   keyOf(generateKeyPairSync('ec', { namedCurve, paramEncoding }));

@@ -126,7 +126,7 @@ interface FieldOperation {
 function parseFields(store: Store, words: readonly string[]): FieldOperation[] | string {
   const operations: FieldOperation[] = [];
   let overflow = 'WRAP';
-  for (let index = 0; index < words.length; ) {
+  for (let index = 0; index < words.length;) {
     const [name = '', type = '', offset = '', amount = ''] = words.slice(index, index + 4);
     if (name === 'OVERFLOW') {
       overflow = type;

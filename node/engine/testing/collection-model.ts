@@ -1,6 +1,6 @@
 /** A plain model of hashes and sets, and random commands for it. */
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { listOf, type Reply } from './parse-reply.ts';
 
 /** A set is a map whose values are empty. */

@@ -127,7 +127,7 @@ export function compressParts(parts: readonly Part[]): number[] {
   for (const [bytes, times] of parts) {
     packed.push(bytes.length - 1, ...bytes);
     length += bytes.length * times;
-    for (let left = bytes.length * (times - 1); left > 0; ) {
+    for (let left = bytes.length * (times - 1); left > 0;) {
       // A repetition has 9 to 264 bytes.
       const repeated = left > 264 ? 200 : left;
       packed.push(0xe0, repeated - 9, bytes.length - 1);

@@ -1,6 +1,6 @@
 /** A plain model of hashes whose fields expire, and random commands for it. */
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { listOf, type Reply } from './parse-reply.ts';
 
 interface Field {

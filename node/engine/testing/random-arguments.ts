@@ -2,7 +2,7 @@
  * Random arguments for property tests: few keys of one slot, all forms of values, and extreme
  * numbers.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const keys = Array.from(
   { length: 12 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { key, number, words } from './random-arguments.ts';
 
 const bit = fc.constantFrom('0', '1', '1', '2');

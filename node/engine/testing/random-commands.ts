@@ -1,5 +1,5 @@
 /** Generates random commands for property tests. Each newer group has its own file. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyValue, expiry, key, number, value, words } from './random-arguments.ts';
 import { randomBitCommands } from './random-bit-commands.ts';
 import { randomKeyCommands } from './random-key-commands.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dumpPayload } from './dump-payload.ts';
 import { key, value, words } from './random-arguments.ts';
 

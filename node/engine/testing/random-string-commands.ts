@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expiry, key, number, value, words } from './random-arguments.ts';
 
 /** A time of the tests, which begin at 1,000 s. */

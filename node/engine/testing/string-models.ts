@@ -143,7 +143,7 @@ function commonSubsequence(a: string, b: string): string {
     rows.push(row);
   }
   let found = '';
-  for (let i = a.length, j = b.length; i > 0 && j > 0; ) {
+  for (let i = a.length, j = b.length; i > 0 && j > 0;) {
     if (a[i - 1] === b[j - 1]) {
       found = a[i - 1] + found;
       i--;

@@ -1,6 +1,6 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { emptyBatch } from '../empty-batch.ts';
 import { epoch, generation, type Incarnation, incarnation, revision } from './identity.ts';
@@ -171,8 +171,8 @@ describe('false but well-formed messages', () => {
     return { kind: 'message', from: leader, message };
   }
 
-  it('a follower keeps its copy and its entries, and throws no error', () => {
-    fc.assert(
+  it('a follower keeps its copy and its entries, and throws no error', async () => {
+    await fc.assert(
       fc.property(messages([third, stranger, earlier]), (lies) => {
         const replica = following();
         for (const lie of lies) replica.step(lie);
@@ -195,8 +195,8 @@ describe('false but well-formed messages', () => {
     );
   });
 
-  it('a member of the in-sync set keeps its copy even if its leader sends them', () => {
-    fc.assert(
+  it('a member of the in-sync set keeps its copy even if its leader sends them', async () => {
+    await fc.assert(
       fc.property(messages([leader, third]), (lies) => {
         const replica = following();
         for (const lie of lies) replica.step(lie);
@@ -206,8 +206,8 @@ describe('false but well-formed messages', () => {
     );
   });
 
-  it('a leader commits no entry that its followers lack, and throws no error', () => {
-    fc.assert(
+  it('a leader commits no entry that its followers lack, and throws no error', async () => {
+    await fc.assert(
       fc.property(messages([third, stranger, earlier]), (lies) => {
         const replica = following();
         const named = { ...lease, revision: revision(4), version: 'v4', epoch: epoch(2) };

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { incarnation } from './identity.ts';
 import { setsOf } from './in-sync.ts';
@@ -22,8 +22,8 @@ describe('in-sync sets', () => {
     expect([...minimal]).to.deep.equal([a]);
   });
 
-  it('are the exact union and intersection of all sets that can be stored', () => {
-    fc.assert(
+  it('are the exact union and intersection of all sets that can be stored', async () => {
+    await fc.assert(
       fc.property(set, fc.array(set, { maxLength: 4 }), (confirmed, edits) => {
         const possible = [confirmed, ...edits];
         const { maximal, minimal } = setsOf(

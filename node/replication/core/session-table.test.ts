@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { limits } from './limits.ts';
 import { SessionMemory } from './session-memory.ts';
@@ -285,7 +285,7 @@ describe('sessions', () => {
     expect(() => new Sessions().applyEntry(content.subarray(0, -1))).to.throw(RangeError);
   });
 
-  it('are equal at every replica, with or without a snapshot', () => {
+  it('are equal at every replica, with or without a snapshot', async () => {
     const step = fc.record({
       name: fc.integer({ min: 0, max: 5 }),
       numbers: fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 4 }),
@@ -293,7 +293,7 @@ describe('sessions', () => {
       commits: fc.boolean(),
     });
     const bounds = { ...limits, sessionsMax: 3, sessionResultsMax: 4, sessionBytesMax: 1_500 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), (steps, seed) => {
         const leader = new Sessions(bounds);
         const follower = new Sessions();
@@ -327,7 +327,7 @@ describe('sessions', () => {
 });
 
 describe('the session tables of replicas', () => {
-  it('stay equal and run no write twice, with any ages of sessions and changes of the leader', () => {
+  it('stay equal and run no write twice, with any ages of sessions and changes of the leader', async () => {
     const bounds = { ...limits, sessionsMax: 4, sessionResultsMax: 8, sessionBytesMax: 2_500 };
     const request = fc.tuple(fc.nat(5), fc.integer({ min: 1, max: 20 }), fc.nat(2_000));
     const entry = fc.tuple(fc.array(request, { maxLength: 3 }), fc.boolean());
@@ -347,6 +347,6 @@ describe('the session tables of replicas', () => {
         if (changesLeader) [leader, follower] = [follower, leader];
       }
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { PeerHello, PeerRefusalReason } from '@r-db/proto/generated/rdb/v1/peer.ts';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, it } from 'mocha';
 import { limits } from './limits.ts';
 import { helloOf } from './peer-hello.ts';
@@ -17,7 +17,7 @@ const third = Buffer.alloc(32, 't');
 async function repliesTo(address: PeerAddress, bytes: Uint8Array): Promise<Buffer> {
   const socket = connect(address);
   const replies: Buffer[] = [];
-  socket.on('data', (chunk) => replies.push(chunk));
+  socket.on('data', (chunk: Buffer) => replies.push(chunk));
   socket.on('error', () => {});
   socket.write(bytes);
   await once(socket, 'close');
@@ -89,7 +89,7 @@ describe('introduction of a peer', () => {
       expect(a.refusals.at(-1)?.message).to.contain('127.0.0.1');
     }
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ minLength: 33, maxLength: 900 }), async (bytes) => {
+      fc.property(fc.uint8Array({ minLength: 33, maxLength: 900 }), async (bytes) => {
         expect(await repliesTo(address, framed(Buffer.of(step.opening), bytes))).to.have.length(0);
       }),
       { numRuns: 50 },
@@ -119,7 +119,7 @@ describe('introduction of a peer', () => {
     const proxy = await between((dialer) => {
       const onward = connect(address);
       onward.on('error', () => {});
-      dialer.on('data', (chunk) => recorded.push(chunk));
+      dialer.on('data', (chunk: Buffer) => recorded.push(chunk));
       dialer.pipe(onward).pipe(dialer);
     });
     b.peers.setAddresses(new Map([['demo-0', proxy]]));

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'mocha';
 import { epoch, generation } from '../core/identity.ts';
 import { start } from '../core/position.ts';
@@ -78,12 +78,12 @@ describe('the output to a peer', () => {
     );
   });
 
-  it('keeps the order and the content of all other messages', () => {
+  it('keeps the order and the content of all other messages', async () => {
     const step = fc.record({
       bytes: fc.oneof(fc.nat(100), fc.nat(70_000), fc.nat(700_000)),
       transmitted: fc.option(fc.nat(300_000), { freq: 2 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
         const arrived: number[] = [];
         const link = new VirtualLink({

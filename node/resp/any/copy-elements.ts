@@ -73,7 +73,7 @@ async function fill(
   let hasBegun = false;
   for await (const part of readParts(call, from, commands.reads)) {
     if (part instanceof Uint8Array) return part;
-    for (let index = 0, count: number = copiedArgumentsMax; index < part.length; ) {
+    for (let index = 0, count: number = copiedArgumentsMax; index < part.length;) {
       const some = part.slice(index, index + count);
       const expiries = commands.adds === 'HSET' ? await readExpiries(call, from, copy, some) : [];
       if (expiries instanceof Uint8Array) return expiries;

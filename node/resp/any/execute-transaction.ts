@@ -85,7 +85,7 @@ function send(
 /** Returns the replies to all commands, or the only one if the leader was not reached. */
 function splitReplies(bytes: Uint8Array): Uint8Array[] {
   const replies: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const next = replyEnd(bytes, at);
     replies.push(bytes.subarray(at, next));
     at = next;

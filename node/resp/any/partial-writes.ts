@@ -28,7 +28,7 @@ export function errorOfWrite(replies: readonly Uint8Array[]): Uint8Array | undef
 export function markRefusalsUnknown(replies: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = [];
   let copiedTo = 0;
-  for (let at = 0; at < replies.length; ) {
+  for (let at = 0; at < replies.length;) {
     const reply = replies.subarray(at, replyEnd(replies, at));
     const start = isErrorReply(reply) && refusal.exec(Buffer.from(reply).toString('latin1'));
     if (start) {

@@ -108,7 +108,7 @@ function stateBefore(
 function* namesOf({ arguments: given, packedNames }: Call): Generator<string> {
   for (const name of given.slice(1)) yield name.toString('latin1');
   if (packedNames === undefined) return;
-  for (let at = 0; at < packedNames.length; ) {
+  for (let at = 0; at < packedNames.length;) {
     const start = packedNames.indexOf(carriageReturn, at) + 2;
     const end = start + Number(packedNames.toString('latin1', at + 1, start - 2));
     yield packedNames.toString('latin1', start, end);

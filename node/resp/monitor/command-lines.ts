@@ -38,7 +38,7 @@ export function describeCommands(
   const time = `${Math.floor(nowMs / 1000)}.${String(Math.floor(microseconds)).padStart(6, '0')}`;
   let { database } = client;
   let length = 0;
-  for (let at = start; at < bytes.length && length < serverLimits.monitoredBytes; ) {
+  for (let at = start; at < bytes.length && length < serverLimits.monitoredBytes;) {
     const end = readCommand(bytes, at, client.user);
     if (end === at) break;
     const words = shownWords();

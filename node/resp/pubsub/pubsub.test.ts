@@ -127,7 +127,7 @@ describe('publish/subscribe on one node', () => {
         slow.socket.pause();
         await using publisher = await RawClient.connect(port);
         const text = 'x'.repeat(100_000);
-        for (let receivers = 2; receivers === 2; ) {
+        for (let receivers = 2; receivers === 2;) {
           publisher.command('PUBLISH', 'news', text);
           receivers = (await readReply(publisher)) as number;
           expect(await readReply(client)).to.deep.equal(['message', 'news', text]);
@@ -200,7 +200,7 @@ describe('publish/subscribe on one node', () => {
         publisher.command('PUBLISH', 'news', `${index}`);
       }
       let replies = 0;
-      for (let messages = 0; messages + replies < 80; ) {
+      for (let messages = 0; messages + replies < 80;) {
         const reply = (await readReply(client)) as string[];
         if (reply[0] === 'message') expect(reply[2]).to.equal(`${messages++}`);
         else {

@@ -46,7 +46,7 @@ function flagsOf(publication: RoutedPublication): number {
 
 export function* unpackPublications(bytes: Uint8Array): Iterable<RoutedPublication> {
   const packed = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const flags = packed[at] as number;
     const start = at + headBytes + packed.readUInt32LE(at + 1);
     const end = start + packed.readUInt32LE(at + 5);

@@ -96,7 +96,7 @@ export function unpackList(reply: Uint8Array): ChangedKeyList | undefined {
   const start = packed.indexOf(0x0a) + 1;
   const end = packed.length - 2;
   const keys: string[] = [];
-  for (let at = start + 1; at < end; ) {
+  for (let at = start + 1; at < end;) {
     const from = at + 4;
     at = from + packed.readUInt32LE(at);
     keys.push(packed.toString('latin1', from, at));

@@ -11,7 +11,7 @@ export class RawClient implements AsyncDisposable {
 
   private constructor(socket: Socket) {
     this.socket = socket;
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#received.append(chunk);
       this.#wake?.();
     });

@@ -34,7 +34,7 @@ export class VirtualLink {
     for (const { connection, wire } of [this.sender, this.receiver]) {
       connection.flush();
       const to = connection === this.sender.connection ? this.receiver : this.sender;
-      for (let left = bytes; left > 0 && wire.length > 0; ) {
+      for (let left = bytes; left > 0 && wire.length > 0;) {
         const first = wire.shift() as Buffer;
         if (first.length > left) wire.unshift(first.subarray(left));
         to.connection.listener.received(first.subarray(0, left));

@@ -148,7 +148,7 @@ export async function observeChanges(
   const steps: Step[] = [];
   for (const words of changes) {
     const events: string[] = [];
-    for (let event = ''; event !== `set ${marker}`; ) {
+    for (let event = ''; event !== `set ${marker}`;) {
       event = await readEvent(listener);
       if (!event.endsWith(marker)) events.push(event);
     }

@@ -56,7 +56,7 @@ function copyCommands(module: WebAssembly.Module, seed: number): void {
   const commands = [...randomCommands(seed, 300, lists)];
   const joins = Math.floor(random() * commands.length);
   let hasJoined = false;
-  for (let next = 0; next < commands.length; ) {
+  for (let next = 0; next < commands.length;) {
     const some = commands.slice(next, next + 1 + Math.floor(random() * 10));
     next += some.length;
     runBytes(leader, Buffer.concat(some.map((words) => frame(...words))));

@@ -58,7 +58,7 @@ export function* randomProgram(seed: number, count: number): Generator<ProgramSt
     yield single(['SET', keys[0] ?? '', 'hello']);
     yield single(['SET', keys[1] ?? '', '10']);
   }
-  for (let at = 0; at < commands.length; ) {
+  for (let at = 0; at < commands.length;) {
     const words = commands[at] as Words;
     const choice = random();
     if (choice < 0.08) {
