@@ -6,16 +6,13 @@
 import type { StoredName } from '../replication/core/stored-copy.ts';
 import { type CopyIndex, isFrameOf, type StoredCopy } from './copy-index.ts';
 import { namesOf } from './copy-names.ts';
-import type { Disk } from './disk.ts';
 import { VolumeError } from './errors.ts';
 import { limits } from './limits.ts';
 import { duplicateOffset, type FrameFields } from './log-frame.ts';
-import { readLog } from './log-reader.ts';
+import { readLog, type StoredLog } from './log-reader.ts';
 import type { LogWriter } from './log-writer.ts';
 
-export interface IdleCopiesOptions {
-  readonly disk: Disk;
-  readonly folder: string;
+export interface IdleCopiesOptions extends StoredLog {
   readonly index: CopyIndex;
   readonly log: Pick<LogWriter, 'end' | 'waitingBytes' | 'whenWritten'>;
   /** A copy is idle when the log has grown by so many bytes without it. */
@@ -66,19 +63,23 @@ export class IdleCopies {
     shard: number,
     { copy, until }: { readonly copy: StoredCopy; readonly until: number },
   ): Promise<void> {
-    const { disk, folder, index, log, append } = this.#options;
+    const { folder, index, log, append } = this.#options;
     const duplicate = shard + duplicateOffset;
-    const end = await readLog(disk, folder, { from: copy.from, until }, async (header, content) => {
-      if (!isFrameOf(header, shard, copy)) return;
-      const { kind, epoch, sequence, applied } = header;
-      append(
-        { kind, shard: duplicate, epoch, sequence, applied },
-        content,
-        namesOf(header, content),
-      );
-      if (log.waitingBytes < limits.compactWaitingBytesMax) return;
-      await new Promise<void>((resolve) => log.whenWritten(resolve));
-    });
+    const end = await readLog(
+      this.#options,
+      { from: copy.from, until },
+      async (header, content) => {
+        if (!isFrameOf(header, shard, copy)) return;
+        const { kind, epoch, sequence, applied } = header;
+        append(
+          { kind, shard: duplicate, epoch, sequence, applied },
+          content,
+          namesOf(header, content),
+        );
+        if (log.waitingBytes < limits.compactWaitingBytesMax) return;
+        await new Promise<void>((resolve) => log.whenWritten(resolve));
+      },
+    );
     if (end.position < until || index.complete(duplicate) === undefined) {
       throw new VolumeError(`the copy of shard ${shard} in ${folder} is damaged`);
     }

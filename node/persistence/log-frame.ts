@@ -7,6 +7,9 @@
  *
  * `position` is the number of bytes in the log before this frame, in all files together. So a frame
  * can't be mistaken for another one, not even in a copied file.
+ *
+ * The marker and the checksum of the header depend on a secret salt. Otherwise a client could store
+ * valid headers in a value, and a torn write of that value would look like damage (rule: damage-cut-off).
  */
 
 import { crc32 } from 'node:zlib';
@@ -57,10 +60,29 @@ export interface FrameHeader extends FrameFields {
 export const duplicateOffset = 2 ** 24;
 
 export const headerBytes = 64;
-export const marker = Buffer.from('rdb1');
+export const saltBytes = 8;
 
-export function writeHeader(into: Buffer, at: number, header: FrameHeader): void {
-  marker.copy(into, at);
+export interface LogSalt {
+  /** The first 4 bytes of each frame. */
+  readonly marker: Buffer;
+  /** The value with which the checksum of a header starts. */
+  readonly firstChecksum: number;
+}
+
+/** `bytes` has the length `saltBytes`. */
+export const saltOf = (bytes: Buffer): LogSalt => ({
+  marker: bytes.subarray(0, 4),
+  firstChecksum: bytes.readUInt32LE(4),
+});
+
+/** All volumes in the first format have this salt. */
+export const publicSalt: LogSalt = { marker: Buffer.from('rdb1'), firstChecksum: 0 };
+
+const checksumAt = (bytes: Buffer, at: number, { firstChecksum }: LogSalt): number =>
+  crc32(bytes.subarray(at + 8, at + headerBytes), firstChecksum);
+
+export function writeHeader(into: Buffer, at: number, header: FrameHeader, salt: LogSalt): void {
+  salt.marker.copy(into, at);
   into.writeUInt32LE(header.length, at + 8);
   into.writeUInt32LE(header.checksum, at + 12);
   into.writeUInt32LE(header.shard, at + 16);
@@ -70,17 +92,19 @@ export function writeHeader(into: Buffer, at: number, header: FrameHeader): void
   into.writeDoubleLE(header.applied, at + 40);
   into.writeDoubleLE(header.synced, at + 48);
   into.writeDoubleLE(header.position, at + 56);
-  into.writeUInt32LE(crc32(into.subarray(at + 8, at + headerBytes)), at + 4);
+  into.writeUInt32LE(checksumAt(into, at, salt), at + 4);
 }
 
 /** Returns the header at `at`; undefined if there is no valid one for this position of the log. */
-export function readHeader(from: Buffer, at: number, position: number): FrameHeader | undefined {
-  if (from.length < at + headerBytes || from.compare(marker, 0, 4, at, at + 4) !== 0) {
+export function readHeader(
+  from: Buffer,
+  at: number,
+  { position, salt }: { readonly position: number; readonly salt: LogSalt },
+): FrameHeader | undefined {
+  if (from.length < at + headerBytes || from.compare(salt.marker, 0, 4, at, at + 4) !== 0) {
     return undefined;
   }
-  if (from.readUInt32LE(at + 4) !== crc32(from.subarray(at + 8, at + headerBytes))) {
-    return undefined;
-  }
+  if (from.readUInt32LE(at + 4) !== checksumAt(from, at, salt)) return undefined;
   const kind = frameKinds[from.readUInt32LE(at + 20)];
   if (kind === undefined || from.readDoubleLE(at + 56) !== position) return undefined;
   return {

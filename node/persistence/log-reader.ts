@@ -12,7 +12,13 @@ import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { VolumeError } from './errors.ts';
 import { limits } from './limits.ts';
-import { type FrameHeader, headerBytes, marker, readHeader } from './log-frame.ts';
+import { type FrameHeader, headerBytes, type LogSalt, readHeader } from './log-frame.ts';
+
+export interface StoredLog {
+  readonly disk: Disk;
+  readonly folder: string;
+  readonly salt: LogSalt;
+}
 
 export interface LogFile {
   readonly path: string;
@@ -46,23 +52,23 @@ export async function listLogFiles(disk: Disk, folder: string): Promise<readonly
  * damaged.
  */
 export async function readLog(
-  disk: Disk,
-  folder: string,
+  log: StoredLog,
   { from = 0, until = Number.POSITIVE_INFINITY }: { from?: number; until?: number },
   onFrame: OnFrame,
 ): Promise<LogEnd> {
+  const { disk, folder, salt } = log;
   const all = await listLogFiles(disk, folder);
   const first = all.findLastIndex((file) => file.from <= from);
   const files = all.slice(Math.max(first, 0));
   let position = files[0]?.from ?? 0;
   for (const [index, file] of files.entries()) {
-    if (file.from !== position) return await endAt(disk, folder, position, files.slice(index));
+    if (file.from !== position) return await endAt(log, position, files.slice(index));
     const opened = await disk.open(file.path);
     try {
-      const { end, isWhole } = await readFrames(opened, { from: position, until }, onFrame);
+      const { end, isWhole } = await readFrames(opened, { from: position, until, salt }, onFrame);
       position = end;
       if (end >= until) break;
-      if (!isWhole) return await endAt(disk, folder, position, files.slice(index));
+      if (!isWhole) return await endAt(log, position, files.slice(index));
     } finally {
       await opened.close();
     }
@@ -73,7 +79,7 @@ export async function readLog(
 /** Reads the frames of a file. `isWhole`: there is nothing after the last valid one. */
 async function readFrames(
   file: DiskFile,
-  { from, until }: { readonly from: number; readonly until: number },
+  { from, until, salt }: { readonly from: number; readonly until: number; readonly salt: LogSalt },
   onFrame: OnFrame,
 ): Promise<{ readonly end: number; readonly isWhole: boolean }> {
   let chunk: Buffer = Buffer.alloc(0);
@@ -91,7 +97,7 @@ async function readFrames(
     return read >= bytes;
   };
   while (end < until && (await fill(headerBytes))) {
-    const header = readHeader(chunk, at, end);
+    const header = readHeader(chunk, at, { position: end, salt });
     if (header === undefined || !(await fill(headerBytes + header.length))) break;
     const content = chunk.subarray(at + headerBytes, at + headerBytes + header.length);
     if (crc32(content) !== header.checksum) break;
@@ -104,15 +110,14 @@ async function readFrames(
 
 /** The frame at `position` is invalid. Throws if it was synced. `files`: those from there on. */
 async function endAt(
-  disk: Disk,
-  folder: string,
+  { disk, folder, salt }: StoredLog,
   position: number,
   files: readonly LogFile[],
 ): Promise<LogEnd> {
   for (const { path, from } of files) {
     const file = await disk.open(path);
     try {
-      const synced = await highestSynced(file, { from, after: position });
+      const synced = await highestSynced(file, { from, after: position, salt });
       if (synced > position) {
         throw new VolumeError(
           `the log in ${folder} is damaged at position ${position}, although it was synced up to ${synced}. ${damagedVolumeAdvice}`,
@@ -128,7 +133,7 @@ async function endAt(
 /** Finds the valid headers after an invalid frame, and returns the highest synced position. */
 async function highestSynced(
   file: DiskFile,
-  { from, after }: { readonly from: number; readonly after: number },
+  { from, after, salt }: { readonly from: number; readonly after: number; readonly salt: LogSalt },
 ): Promise<number> {
   const size = await file.size();
   const chunk = Buffer.allocUnsafe(limits.readBytes);
@@ -137,9 +142,10 @@ async function highestSynced(
   while (start + headerBytes <= size) {
     const read = await file.read(chunk, start);
     const bytes = chunk.subarray(0, read);
-    let at = bytes.indexOf(marker);
-    for (; at >= 0; at = bytes.indexOf(marker, at + 1)) {
-      synced = Math.max(synced, readHeader(bytes, at, from + start + at)?.synced ?? 0);
+    let at = bytes.indexOf(salt.marker);
+    for (; at >= 0; at = bytes.indexOf(salt.marker, at + 1)) {
+      const header = readHeader(bytes, at, { position: from + start + at, salt });
+      synced = Math.max(synced, header?.synced ?? 0);
     }
     // A header can begin at the end of the chunk.
     start += Math.max(read - headerBytes + 1, 1);

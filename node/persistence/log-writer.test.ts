@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Disk } from './disk.ts';
 import { limits } from './limits.ts';
+import { publicSalt } from './log-frame.ts';
 import { LogWriter } from './log-writer.ts';
 import { type DiskCall, FakeDisk } from './testing/fake-disk.ts';
 
@@ -26,6 +27,7 @@ async function countOpenFiles(during: DiskCall): Promise<number> {
   };
   const scheduler = new ManualScheduler();
   const writer = new LogWriter({
+    salt: publicSalt,
     ...{ disk, folder: 'log', position: 0, scheduler, fileBytes: 2 ** 20, syncsAlways: false },
     ...{ onNewFile: () => {}, onSynced: () => {}, onDiskChange: () => {} },
     onFailure: (error) => {

@@ -17,12 +17,19 @@ import type { Scheduler } from '@r-db/kubernetes/scheduler.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { DiskHealth } from './disk-health.ts';
 import { limits } from './limits.ts';
-import { type FrameFields, type FrameHeader, headerBytes, writeHeader } from './log-frame.ts';
+import {
+  type FrameFields,
+  type FrameHeader,
+  headerBytes,
+  type LogSalt,
+  writeHeader,
+} from './log-frame.ts';
 import { logFileName } from './log-reader.ts';
 
 export interface LogWriterOptions {
   readonly disk: Disk;
   readonly folder: string;
+  readonly salt: LogSalt;
   /** The log continues at this position, with a new file. */
   readonly position: number;
   readonly scheduler: Scheduler;
@@ -116,7 +123,7 @@ export class LogWriter {
     const { length } = content;
     const header = { ...fields, length, checksum, synced: this.#synced, position: this.#end };
     const block = this.#blockFor(headerBytes + length);
-    writeHeader(block.bytes, block.used, header);
+    writeHeader(block.bytes, block.used, header, this.#options.salt);
     block.bytes.set(content, block.used + headerBytes);
     block.used += headerBytes + length;
     this.#end += headerBytes + length;

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { ManualScheduler, settle } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import { seededRandom } from '@r-db/proto/seeded-random.ts';
 import { expect } from 'chai';
@@ -7,6 +8,7 @@ import { start } from '../replication/core/position.ts';
 import type { LoadedCopy } from '../replication/replica-volume.ts';
 import { VolumeError } from './errors.ts';
 import { limits } from './limits.ts';
+import { headerBytes, saltOf } from './log-frame.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
 import { entryOf, firstName, type Opened, openVolume, written } from './testing/open-volume.ts';
 
@@ -162,6 +164,28 @@ describe('NodeVolume', () => {
       last = texts.length;
     }
     expect(last).to.equal(3);
+  });
+
+  it('takes no frames in a value for a proof that its torn write was synced', async () => {
+    // The client knows the format, the position in the log, and the frames of its own volume.
+    const own = new FakeDisk();
+    await writeEntries(own, 3);
+    const known = own.files.get(logFile)?.bytes ?? Buffer.alloc(0);
+    const disk = new FakeDisk();
+    const { volume, scheduler } = await writeEntries(disk, 3);
+    await scheduler.advance(limits.syncMs);
+    const position = (disk.files.get(logFile)?.bytes.length ?? 0) + headerBytes;
+    const forged = Buffer.from(known.subarray(0, 2 * headerBytes));
+    forged.writeDoubleLE(position, 48);
+    forged.writeDoubleLE(position, 56);
+    const { logSalt } = JSON.parse(`${own.files.get('data/owner.json')?.bytes}`);
+    const { firstChecksum } = saltOf(Buffer.from(logSalt, 'hex'));
+    forged.writeUInt32LE(crc32(forged.subarray(8, headerBytes), firstChecksum), 4);
+    volume.storeEntry(0, { ...entryOf(4, ''), content: forged, checksum: crc32(forged) }, 3);
+    await written(volume);
+    const torn = disk.copy();
+    await (await torn.open(logFile)).truncate(position + headerBytes);
+    expect(await loadTexts(await openVolume(torn), 0)).to.deep.equal(textsTo(3));
   });
 
   it('reports a flipped bit in synced data, and cuts nothing off', async () => {

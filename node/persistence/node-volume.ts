@@ -20,8 +20,8 @@ import { IdleCopies } from './idle-copies.ts';
 import { limits } from './limits.ts';
 import { CopyLoad } from './load-copies.ts';
 import { LogCompaction } from './log-compaction.ts';
-import { duplicateOffset, type FrameFields } from './log-frame.ts';
-import { logFileName, readLog } from './log-reader.ts';
+import { duplicateOffset, type FrameFields, type LogSalt, publicSalt } from './log-frame.ts';
+import { logFileName, readLog, type StoredLog } from './log-reader.ts';
 import { LogWriter } from './log-writer.ts';
 import { recoverLog } from './recover-log.ts';
 import { namesOfCopy } from './stored-copies.ts';
@@ -67,6 +67,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
   readonly #options: NodeVolumeOptions;
   readonly #folder: string;
   readonly #index = new CopyIndex();
+  /** `open` reads it from the volume. */
+  #salt: LogSalt = publicSalt;
   #source: CopySource | undefined;
   #writer: LogWriter | undefined;
   #compaction: LogCompaction | undefined;
@@ -100,13 +102,12 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     this.#lock = await lock(folder);
     const { position, files, writeError } = await watchProgress(watch, async (onProgress) => {
       await disk.makeFolder(this.#folder);
-      await checkOwner(disk, folder, owner);
-      return await recoverLog({ disk, folder: this.#folder, index: this.#index, onProgress });
+      this.#salt = await checkOwner(disk, folder, owner);
+      return await recoverLog({ ...this.#storedLog, index: this.#index, onProgress });
     });
     this.#files.push(...files);
     this.#writer = new LogWriter({
-      disk,
-      folder: this.#folder,
+      ...this.#storedLog,
       position,
       scheduler,
       fileBytes,
@@ -127,7 +128,7 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
       );
     }
     const idleCopies = new IdleCopies({
-      ...{ disk, folder: this.#folder, index: this.#index, log: this.#writer, onWarning },
+      ...{ ...this.#storedLog, index: this.#index, log: this.#writer, onWarning },
       idleBytes: compactBytesMin,
       append: (fields, content, names) => this.#append(fields, content, { names }),
       isLoading: () => this.#isLoading || this.#loads.length > 0,
@@ -236,6 +237,10 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     this.#lock?.[Symbol.dispose]();
   }
 
+  get #storedLog(): StoredLog {
+    return { disk: this.#options.disk, folder: this.#folder, salt: this.#salt };
+  }
+
   get #log(): LogWriter {
     if (this.#writer === undefined) throw new VolumeError(`${this.#folder} is not open`);
     return this.#writer;
@@ -333,9 +338,8 @@ export class NodeVolume implements ReplicaVolume, AsyncDisposable {
     const until = this.#log.end;
     try {
       await new Promise<void>((resolve) => this.whenWritten(resolve));
-      const { disk } = this.#options;
       let measuredAt = from;
-      const end = await readLog(disk, this.#folder, { from, until }, async (header, content) => {
+      const end = await readLog(this.#storedLog, { from, until }, async (header, content) => {
         if (header.position - measuredAt >= limits.loadMeasureBytes) {
           measuredAt = header.position;
           this.#compaction?.measureShrinkage();

@@ -3,14 +3,12 @@
 import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import type { CopyIndex } from './copy-index.ts';
 import { listedShardsOf, namesOf } from './copy-names.ts';
-import type { Disk, DiskFile } from './disk.ts';
+import type { DiskFile } from './disk.ts';
 import { VolumeError } from './errors.ts';
 import { limits } from './limits.ts';
-import { type LogEnd, listLogFiles, readLog } from './log-reader.ts';
+import { type LogEnd, listLogFiles, readLog, type StoredLog } from './log-reader.ts';
 
-export interface LogToIndex {
-  readonly disk: Disk;
-  readonly folder: string;
+export interface LogToIndex extends StoredLog {
   /** Gets all frames. */
   readonly index: CopyIndex;
   readonly onProgress?: () => void;
@@ -60,10 +58,10 @@ export async function recoverLog(log: LogToIndex): Promise<RecoveredLog> {
 
 /** Changes no file. `synced`: the log was certainly synced up to there. Throws VolumeError if it is damaged. */
 export async function indexLog(log: LogToIndex): Promise<LogEnd & { readonly synced: number }> {
-  const { disk, folder, index, onProgress } = log;
+  const { folder, index, onProgress } = log;
   const listed = new Set<number>();
   let synced = 0;
-  const end = await readLog(disk, folder, {}, (header, content) => {
+  const end = await readLog(log, {}, (header, content) => {
     onProgress?.();
     index.add(header, namesOf(header, content));
     synced = header.synced;

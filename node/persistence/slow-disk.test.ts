@@ -2,6 +2,7 @@ import { ManualScheduler } from '@r-db/kubernetes/testing/manual-scheduler.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from './limits.ts';
+import { publicSalt } from './log-frame.ts';
 import { LogWriter } from './log-writer.ts';
 import { type DiskCall, FakeDisk } from './testing/fake-disk.ts';
 
@@ -18,6 +19,7 @@ async function writeSnapshot(waitMs: (call: DiskCall, unsynced: number) => numbe
   const disk = new FakeDisk();
   let synced = 0;
   const writer = new LogWriter({
+    salt: publicSalt,
     ...{ disk, folder: 'log', position: 0, scheduler, fileBytes: 2 * mebibyte, syncsAlways: false },
     onNewFile: () => {},
     onSynced: (position) => {

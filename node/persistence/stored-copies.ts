@@ -7,14 +7,17 @@ import { CopyIndex, type StoredCopy } from './copy-index.ts';
 import type { Disk } from './disk.ts';
 import { listLogFiles } from './log-reader.ts';
 import { indexLog } from './recover-log.ts';
+import { readLogSalt } from './volume-owner.ts';
 
 /** The names of complete copies, by shard. */
 export type StoredCopyNames = ReadonlyMap<number, readonly StoredCopyName[]>;
 
 /** Returns the names of all complete copies. Throws VolumeError if synced data is damaged. */
 export async function readStoredCopies(disk: Disk, folder: string): Promise<StoredCopyNames> {
+  const logFolder = join(folder, 'log');
+  if ((await listLogFiles(disk, logFolder)).length === 0) return new Map();
   const index = new CopyIndex();
-  await indexLog({ disk, folder: join(folder, 'log'), index });
+  await indexLog({ disk, folder: logFolder, salt: await readLogSalt(disk, folder), index });
   return new Map([...index.copies()].map(([shard, copy]) => [shard, namesOfCopy(copy)]));
 }
 

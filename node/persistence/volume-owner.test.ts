@@ -1,10 +1,19 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { VolumeError } from './errors.ts';
+import { readStoredCopies } from './stored-copies.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
 import { openVolume } from './testing/open-volume.ts';
-import { checkOwner } from './volume-owner.ts';
+import { checkOwner, readLogSalt } from './volume-owner.ts';
 
 const owner = { node: 'demo-0', hashSeed: '0123456789abcdef' };
+/** An empty copy of shard 0, as a build with the first format has written it. */
+const firstLog = Buffer.from(
+  'cmRiMWaW2/RCAAAANWqf6QAAAAABAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAFt7' +
+    'ImluY2FybmF0aW9uIjoiZGVtby0wL2EiLCJnZW5lcmF0aW9uIjoxLCJlcG9jaCI6MCwic2VxdWVuY2UiOjB9XXJk' +
+    'YjE249MYAAAAAAAAAAAAAAAABAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAABAYEA=',
+  'base64',
+);
 
 /** Changes `owner.json` of a new volume, and returns the reason why a node refuses it. */
 async function refusalAfter(change: (text: string) => string): Promise<string> {
@@ -61,6 +70,38 @@ describe('the owner of a volume', () => {
     }
   });
 
+  it('is refused, or has the same salt, after each flipped bit', async () => {
+    const disk = new FakeDisk();
+    const salt = await checkOwner(disk, 'data', owner);
+    await disk.create('data/log/first');
+    const file = disk.files.get('data/owner.json');
+    if (file === undefined) throw new Error('there is no owner');
+    const whole = file.bytes;
+    const variants = [Buffer.from(String(whole).replace('"format":2', '"format":1'))];
+    for (let bit = 0; bit < 8 * whole.length; bit++) {
+      const flipped = Buffer.from(whole);
+      flipped.writeUInt8(whole.readUInt8(bit >> 3) ^ (1 << (bit % 8)), bit >> 3);
+      variants.push(flipped);
+    }
+    for (const bytes of variants) {
+      file.bytes = bytes;
+      for (const read of [checkOwner, readLogSalt]) {
+        const found = await read(disk, 'data', owner).catch((thrown: unknown) => thrown);
+        if (!(found instanceof VolumeError)) expect(found, String(bytes)).to.deep.equal(salt);
+      }
+    }
+  });
+
+  it('can have the first format, whose log stays readable', async () => {
+    const disk = new FakeDisk();
+    const first = '{"format":1,"node":"demo-0","hashSeedCheck":"fb8e20fc2e4c3f24","hashSeed":"ab"}';
+    await (await disk.create('data/owner.json')).write(Buffer.from(first), 0);
+    await (await disk.create('data/log/0000000000000000')).write(firstLog, 0);
+    expect([...(await readStoredCopies(disk, 'data')).keys()]).to.deep.equal([0]);
+    expect([...(await openVolume(disk)).copies.keys()]).to.deep.equal([0]);
+    expect(String(disk.files.get('data/owner.json')?.bytes)).to.equal(first);
+  });
+
   it('must not be another application', async () => {
     const disk = new FakeDisk();
     await disk.create('data/appendonly.aof');
@@ -88,7 +129,7 @@ describe('the owner of a volume', () => {
   });
 
   it('must not be a newer build', async () => {
-    const refusal = await refusalAfter((text) => text.replace('"format":1', '"format":3'));
+    const refusal = await refusalAfter((text) => text.replace('"format":2', '"format":3'));
     expect(refusal).to.contain('a newer build of r_db has written data, in format 3');
   });
 });

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Disk, DiskFile } from './disk.ts';
 import { limits } from './limits.ts';
+import { publicSalt } from './log-frame.ts';
 import { LogWriter } from './log-writer.ts';
 import { FakeDisk } from './testing/fake-disk.ts';
 
@@ -38,6 +39,7 @@ async function openWriter(
     syncFolder: (path) => fake.syncFolder(path),
   };
   const writer = new LogWriter({
+    salt: publicSalt,
     ...{ disk, folder: 'log', position: 0, scheduler, fileBytes: 2 ** 20, syncsAlways: false },
     ...{ onNewFile: () => {}, onSynced: () => {}, onDiskChange: () => {} },
     onFailure: (error) => {
