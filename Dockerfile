@@ -4,7 +4,7 @@
 # The bundles are the same for all architectures. `npm run image` alone makes a smaller image for this
 # machine's, without Docker; a test compares the settings of the two.
 # The base has no digest yet. RELEASING.md describes how to add it.
-ARG BASE=node:24.24.0-bookworm-slim
+ARG BASE=node:26.15.1-bookworm-slim
 FROM ${BASE}
 # The C library gives freed memory back at once: by default a node would keep a hundred megabytes and more of it.
 ENV PATH=/usr/local/bin:/usr/bin:/bin:/app \
