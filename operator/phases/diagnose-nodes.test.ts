@@ -293,6 +293,18 @@ describe('the reason why a node is not ready', () => {
     expect(world.eventReasons()).to.include('HostsLost');
   });
 
+  it('adds the deletion of a pod that tolerates this confirmation', async () => {
+    const tolerations = [{ operator: 'Exists', effect: 'NoExecute' }];
+    world.create({ replicationFactor: 3, scheduling: { tolerations } });
+    await world.settle();
+    world.kubernetes.lostHosts.set('host-1', world.nowMs());
+    world.kubernetes.broken.add('demo-1');
+    await world.settle();
+    expect(world.condition('Degraded')?.message).to.match(
+      /nodeshutdown:NoExecute && kubectl delete pod demo-1 -n [\w-]+$/,
+    );
+  });
+
   for (const [containers, readinessGates, reason] of [
     ['True', undefined, 'HostsLost'],
     ['True', [{ conditionType: 'balancer' }], 'NodesUnhealthy'],

@@ -27,6 +27,7 @@ import {
 } from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
 import { startPatienceMs } from '../plan/start-progress.ts';
+import { toleratesOutOfService } from '../plan/tolerations.ts';
 import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
 import { adviseOnDamage, explainClaim } from './explain-claim.ts';
 
@@ -147,7 +148,7 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   const seemsLost = isOverdue || (uncertain === 'late' && isMarkedUnready(pod));
   if (host !== undefined && (state?.isLost ?? seemsLost)) {
     const since = state === undefined ? '' : ` since ${timeText(state.sinceMs)}`;
-    return { reason: 'HostsLost', text: hostText(host, since) };
+    return { reason: 'HostsLost', text: hostText(host, since) + deletionText(pod) };
   }
   if (context.figures?.isolatedNodes?.has(pod.metadata.name)) {
     const advice = 'Check the network between the pods';
@@ -193,6 +194,12 @@ function hostText(host: string, since: string): string {
     `host ${host} does not answer${since}. Kubernetes starts the pod again only if the host comes back, or if you confirm ` +
     `that it is off: kubectl taint nodes ${host} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`
   );
+}
+
+/** Kubernetes only removes a pod from a host that is out of service after its deletion has begun. */
+function deletionText(pod: Pod): string {
+  const { name, namespace } = pod.metadata;
+  return toleratesOutOfService(pod) ? ` && kubectl delete pod ${name} -n ${namespace}` : '';
 }
 
 /** Updates an annotation of the StatefulSet. Its controller reacts to any change at once. */

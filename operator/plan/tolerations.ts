@@ -10,6 +10,12 @@ const outageTaints: readonly Taint[] = [
   { key: 'node.kubernetes.io/not-ready', effect: 'NoExecute' },
 ];
 
+const outOfService: Taint = {
+  key: 'node.kubernetes.io/out-of-service',
+  value: 'nodeshutdown',
+  effect: 'NoExecute',
+};
+
 type Toleration = {
   readonly key?: string;
   readonly operator?: string;
@@ -42,7 +48,7 @@ export function withoutOutageLimits(pod: Pod, cluster: RDbCluster): Pod | undefi
     toleration.tolerationSeconds !== undefined &&
     // A toleration without a key would then keep the pod despite every other taint.
     taints.some((taint) => toleration.key === taint.key && tolerates(toleration, taint));
-  const before = (pod.spec?.['tolerations'] ?? []) as readonly Toleration[];
+  const before = listTolerations(pod);
   if (!before.some(hasLimit)) return undefined;
   const tolerations = before.map((toleration) => {
     const { tolerationSeconds: _, ...endless } = toleration;
@@ -63,6 +69,15 @@ export function listJobTolerations(cluster: RDbCluster): Toleration[] {
   });
   const limit = { operator: 'Exists', tolerationSeconds: limits.jobOutageSeconds };
   return [...endless.map((taint) => ({ ...taint, ...limit })), ...given];
+}
+
+/** True if the pod stays on its host although a person has confirmed that the host is off. */
+export function toleratesOutOfService(pod: Pod): boolean {
+  return listTolerations(pod).some((toleration) => tolerates(toleration, outOfService));
+}
+
+function listTolerations(pod: Pod): readonly Toleration[] {
+  return (pod.spec?.['tolerations'] ?? []) as readonly Toleration[];
 }
 
 function tolerates(
