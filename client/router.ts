@@ -16,7 +16,6 @@ import {
   replicaAddresses,
   type Topology,
 } from './client-topology.ts';
-import { createDeferred, type Deferred } from './deferred.ts';
 import { type Attempt, Job, type JobTime, type Target } from './job.ts';
 import type { EarlierOperations } from './key-order.ts';
 import {
@@ -66,7 +65,7 @@ export class Router {
   #bytes = 0;
   #closed = false;
   #hasClosedChannels = false;
-  #idle: Deferred<void> | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
   #topology: Topology | undefined;
   #ranges: SlotRanges | undefined;
   #topologyListeners = new Set<(topology: Topology) => void>();
@@ -155,7 +154,7 @@ export class Router {
   async drain(): Promise<void> {
     this.#closed = true;
     if (this.#jobs.size === 0) return;
-    this.#idle ??= createDeferred();
+    this.#idle ??= Promise.withResolvers<void>();
     await this.#idle.promise;
   }
 

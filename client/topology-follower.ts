@@ -5,7 +5,6 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { TopologyResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
 import { applyHint, applyTopology, type Topology } from './client-topology.ts';
-import { createDeferred } from './deferred.ts';
 import { reconnectMsMax, reconnectMsMin, seedTimeoutMs, topologyDoubtMs } from './limits.ts';
 import type { NodeChannel } from './node-channel.ts';
 import { errorFromCall, type LeaderAddress, type RdbError } from './rdb-error.ts';
@@ -20,7 +19,7 @@ export interface TopologyFollowerOptions {
 
 export class TopologyFollower {
   readonly #options: TopologyFollowerOptions;
-  readonly #refused = createDeferred<RdbError>();
+  readonly #refused = Promise.withResolvers<RdbError>();
   readonly #stop = new AbortController();
   /** The last failure of each address. `connect` reports them if no address answers. */
   readonly #failures = new Map<string, string>();

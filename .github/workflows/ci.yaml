@@ -1,5 +1,5 @@
 # Runs .ci/run, which is all of CI, on a hosted machine. It needs what docs/testing-on-kubernetes.md lists:
-# Linux, root, Debian's packages (the tests install those that are missing), micromamba, Go 1.24 or later, and Node.js 20 or later.
+# Linux, root, Debian's packages (the tests install those that are missing), micromamba, Go 1.27 or later, and Node.js 26 or later.
 name: CI
 on:
   push:
@@ -20,11 +20,11 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - uses: actions/setup-go@v5
         with:
-          go-version: '1.24'
+          go-version: '1.27'
           cache: false
       - uses: mamba-org/setup-micromamba@v2
       # Programs and applications are built or installed once, which takes minutes.

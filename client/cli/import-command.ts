@@ -2,7 +2,6 @@
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import { createDeferred } from '../deferred.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
 import { DatabaseMap } from '../import/database-map.ts';
@@ -152,7 +151,7 @@ function waitForOrder(
   report: ImportReport,
   signal: AbortSignal,
 ): Promise<void> {
-  const ordered = createDeferred();
+  const ordered = Promise.withResolvers<void>();
   report.acceptsMissing ||= undefined;
   if (cutOverFile) {
     void (async () => {

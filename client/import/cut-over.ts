@@ -4,7 +4,6 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { createDeferred } from '../deferred.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { ReplyError } from '../redis/reply-parser.ts';
@@ -17,7 +16,7 @@ export class PausedSourceError extends RdbError {}
 
 export class CutOver {
   readonly isWanted: Promise<void>;
-  readonly #allReady = createDeferred();
+  readonly #allReady = Promise.withResolvers<void>();
   readonly #waitForPermit: () => Promise<void>;
   #permit: Promise<void> | undefined;
   #others: number;
@@ -59,7 +58,7 @@ export class CutOver {
 
   async #awaitShortLags(): Promise<void> {
     if (this.#lagging.size === 0) return;
-    const allClose = createDeferred();
+    const allClose = Promise.withResolvers<void>();
     this.#onAllClose = allClose.resolve;
     await allClose.promise;
   }

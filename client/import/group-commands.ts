@@ -23,7 +23,7 @@ export function groupCommands(
 ): { readonly planned: readonly PlannedCommand[]; readonly lastDatabase: number } {
   const groups: PlannedCommand[][] = [];
   const pending: PlannedCommand[] = [];
-  const takeGroups = () => groupByDatabase(pending.splice(0), (one) => one.database);
+  const takeGroups = () => Map.groupBy(pending.splice(0), (one) => one.database).values();
   let database = firstDatabase;
   for (const { words, offset } of commands) {
     const execution = planExecution(words, database, databaseMap);
@@ -51,16 +51,4 @@ export function groupCommands(
     }
   }
   return { planned: [...groups, ...takeGroups()].flat(), lastDatabase: database };
-}
-
-/** Keeps the order within each database. The client also runs on Node.js 20, which lacks `Map.groupBy`. */
-export function groupByDatabase<T>(items: readonly T[], databaseOf: (item: T) => number): T[][] {
-  const groups = new Map<number, T[]>();
-  for (const item of items) {
-    const database = databaseOf(item);
-    const group = groups.get(database);
-    if (group === undefined) groups.set(database, [item]);
-    else group.push(item);
-  }
-  return [...groups.values()];
 }

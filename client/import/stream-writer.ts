@@ -21,7 +21,7 @@ import type { OnReply, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import type { DatabaseMap } from './database-map.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
-import { groupByDatabase, groupCommands, type PlannedCommand } from './group-commands.ts';
+import { groupCommands, type PlannedCommand } from './group-commands.ts';
 import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf, parseName } from './key-names.ts';
@@ -291,7 +291,7 @@ export class StreamWriter {
       if (this.#options.report.canBeTooLong(name)) await this.#copyKey(name);
       else names.push(name);
     }
-    for (const group of groupByDatabase(names, (name) => parseName(name).database)) {
+    for (const group of Map.groupBy(names, (name) => parseName(name).database).values()) {
       while (group.length > 0) {
         await Promise.all(group.splice(0, scannedKeys).map((name) => this.#copyKey(name)));
       }

@@ -22,7 +22,7 @@ import { buildPackage } from './build.ts';
 const execute = promisify(execFile);
 const checkout = resolve(import.meta.dirname, '..', '..');
 
-/** The machine's own Node.js and npm, which may be Node.js 20: not the newer one of this repository. */
+/** The machine's own Node.js and npm, not the Node.js of this repository. */
 const path = (process.env['PATH'] ?? '')
   .split(delimiter)
   .filter((folder) => !folder.endsWith(join('node_modules', '.bin')))
@@ -88,16 +88,11 @@ describe('the npm package of the client', function () {
     expect(await run('npx', 'rdb', 'get', 'greeting', '--addresses', address)).to.equal('hello\n');
   });
 
-  // The replacement for Node.js 20 would throw the error of one iteration again in all later ones.
-  it('has no `using` directly in a loop', () => {
+  it('keeps `using`, because its replacement is wrong in loops', () => {
     const files = globSync(join(folder, 'package', '*.js'));
-    const lines = files.flatMap((file) => readFileSync(file, 'utf8').split('\n'));
-    const uses = [...lines.keys()].filter((at) => /^ *var _stack\d* = /.test(lines[at] ?? ''));
-    expect(uses).not.to.have.length(0);
-    const loops = uses
-      .flatMap((at) => listEnclosingBlocks(lines, at))
-      .filter((line) => /^ *(for|while|do) /.test(line));
-    expect(loops).to.deep.equal([]);
+    const code = files.map((file) => readFileSync(file, 'utf8')).join('\n');
+    expect(/^ *await using /m.test(code)).to.equal(true);
+    expect(code.includes('__using')).to.equal(false);
   });
 
   it('has the command line tool', async () => {
@@ -144,18 +139,4 @@ function copyInstalled(names: readonly string[], project: string): Record<string
     }
   }
   return versions;
-}
-
-/** Returns the first lines of the statements around a line, up to its function. It relies on the indentation. */
-function listEnclosingBlocks(lines: readonly string[], at: number): string[] {
-  const blocks: string[] = [];
-  let depth = lines[at]?.search(/\S/) ?? 0;
-  for (const line of lines.slice(0, at).reverse()) {
-    const indentation = line.search(/\S/);
-    if (indentation < 0 || indentation >= depth) continue;
-    if (!/^ *(} )?(for|while|do|if|else|try|catch|finally|switch|case|default)\b/.test(line)) break;
-    blocks.push(line);
-    depth = indentation;
-  }
-  return blocks;
 }

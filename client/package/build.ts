@@ -1,6 +1,6 @@
 /**
  * `npm run package -w @r-db/client`: makes the package as npm gets it, in `client/build/package`: JavaScript for
- * Node.js 20 and type declarations. What it uses of `@r-db/proto` is inside, so that package need not be published.
+ * Node.js and type declarations. What it uses of `@r-db/proto` is inside, so that package need not be published.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ interface Manifest {
 
 const client = resolve(import.meta.dirname, '..');
 const checkout = resolve(client, '..');
-const nodeVersion = '20.11';
+const nodeVersion = '26';
 
 /** Packages of others that the built files import: npm installs them, so users get their fixes. */
 const external = ['@grpc/grpc-js', '@bufbuild/protobuf'];
@@ -42,6 +42,8 @@ async function bundlePrograms(folder: string): Promise<void> {
     platform: 'node',
     format: 'esm',
     target: `node${nodeVersion}`,
+    // In a loop, esbuild's replacement throws the error of one iteration again in all later ones.
+    supported: { using: true },
     external: external.flatMap((name) => [name, `${name}/*`]),
     sourcemap: true,
     sourcesContent: true,
@@ -49,7 +51,7 @@ async function bundlePrograms(folder: string): Promise<void> {
   });
 }
 
-/** Writes the declarations that `mod.d.ts` leads to. Fails if the code uses functions of JavaScript that Node.js 20 lacks. */
+/** Writes the declarations that `mod.d.ts` leads to. */
 function writeDeclarations(folder: string): void {
   const all = join(folder, 'all-types');
   execFileSync(process.execPath, [

@@ -4,7 +4,6 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { defaultUser } from '@r-db/proto/users.ts';
 import { listenForAbort } from '../abort-listeners.ts';
-import { createDeferred, type Deferred } from '../deferred.ts';
 import type { Access } from '../login.ts';
 import { RdbError } from '../rdb-error.ts';
 import { connectionOptionsOf } from '../tls-settings.ts';
@@ -49,7 +48,7 @@ export class RedisConnection implements AsyncDisposable {
   #isStreaming = false;
   #failure: RdbError | undefined;
   /** Resolves after the next replies. Several callers can wait for it, such as one for each master of an import. */
-  #progress: Deferred<void> | undefined;
+  #progress: PromiseWithResolvers<void> | undefined;
 
   private constructor(socket: Socket, name: string) {
     this.#socket = socket;
@@ -192,7 +191,7 @@ export class RedisConnection implements AsyncDisposable {
 
   async #until(holds: () => boolean): Promise<void> {
     while (!holds() && this.#failure === undefined) {
-      this.#progress ??= createDeferred();
+      this.#progress ??= Promise.withResolvers<void>();
       await this.#progress.promise;
     }
   }

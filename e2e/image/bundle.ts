@@ -28,7 +28,7 @@ export const programs: Readonly<Record<string, string>> = {
 const command = { name: 'rdb', text: `#!${nodePath}\nimport('./cli.mjs');\n` } as const;
 
 /**
- * Node.js 24 has `using`, but esbuild would replace it. In a loop, that replacement throws the error
+ * Node.js has `using`, but esbuild would replace it. In a loop, that replacement throws the error
  * of one iteration again in all later ones, so no retry could succeed.
  */
 export const nodeTarget = { target: 'node26', supported: { using: true } } as const;
