@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { BenchError, MissingToolError } from '../errors.ts';
 
-const compilerFlags = ['-std=c11', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra', '-Werror'] as const;
+const compilerFlags = ['-std=c23', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra', '-Werror'] as const;
 const run = promisify(execFile);
 
 export interface BuildPlace {
@@ -57,7 +57,8 @@ async function build(place: BuildPlace, name: 'load' | 'failover'): Promise<stri
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') {
       throw new MissingToolError('A C compiler (cc)', 'gcc libc6-dev', error);
     }
-    throw new BenchError(`the load generator does not compile: ${String(error)}`, { cause: error });
+    const problem = 'the load generator does not compile (it needs C23, as in GCC 16)';
+    throw new BenchError(`${problem}: ${String(error)}`, { cause: error });
   }
   return program;
 }

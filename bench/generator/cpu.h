@@ -2,7 +2,6 @@
 #ifndef CPU_H
 #define CPU_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,13 +11,13 @@ static inline bool cpu_seconds(int pid, double *user, double *system) {
   char path[64], text[1024];
   snprintf(path, sizeof path, "/proc/%d/stat", pid);
   FILE *file = fopen(path, "r");
-  if (file == NULL) return false;
+  if (file == nullptr) return false;
   size_t length = fread(text, 1, sizeof text - 1, file);
   fclose(file);
   text[length] = 0;
   unsigned long user_ticks, system_ticks;
   const char *after_name = strrchr(text, ')');
-  if (after_name == NULL || sscanf(after_name + 2, "%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu",
+  if (after_name == nullptr || sscanf(after_name + 2, "%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu",
                                    &user_ticks, &system_ticks) != 2)
     return false;
   *user += (double)user_ticks / (double)sysconf(_SC_CLK_TCK);
@@ -34,10 +33,10 @@ struct cpu {
  * CPU seconds of the whole machine, including time stolen by the hypervisor. Negative if they
  * cannot be read.
  */
-static inline double machine_busy_seconds(void) {
-  unsigned long long field[8] = {0};
+static inline double machine_busy_seconds() {
+  unsigned long long field[8] = {};
   FILE *file = fopen("/proc/stat", "r");
-  if (file == NULL) return -1;
+  if (file == nullptr) return -1;
   int found = fscanf(file, "cpu %llu %llu %llu %llu %llu %llu %llu %llu", &field[0], &field[1], &field[2],
                      &field[3], &field[4], &field[5], &field[6], &field[7]);
   fclose(file);

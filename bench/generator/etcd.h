@@ -9,15 +9,18 @@
 #ifndef ETCD_H
 #define ETCD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
 enum frame_type { DATA = 0, HEADERS = 1, RST_STREAM = 3, SETTINGS = 4, PING = 6, GOAWAY = 7, WINDOW_UPDATE = 8 };
-enum { FLAG_END_STREAM = 1, FLAG_ACK = 1, FLAG_END_HEADERS = 4, FRAME_HEADER = 9 };
+constexpr int FLAG_END_STREAM = 1;
+constexpr int FLAG_ACK = 1;
+constexpr int FLAG_END_HEADERS = 4;
+constexpr int FRAME_HEADER = 9;
 /* Maximal bytes of a request in addition to key and value, and the size of the receive window. */
-enum { ETCD_HEADER_BYTES_MAX = 256, H2_WINDOW = 1 << 30 };
+constexpr int ETCD_HEADER_BYTES_MAX = 256;
+constexpr int H2_WINDOW = 1 << 30;
 
 enum etcd_call { ETCD_PUT, ETCD_RANGE };
 
@@ -169,7 +172,7 @@ static inline char *answer_frame(char *out, struct h2 *h2, const struct frame *f
   }
 }
 
-/* Returns the bytes field with this number of a protobuf message, or NULL. */
+/* Returns the bytes field with this number of a protobuf message, or nullptr. */
 static inline const unsigned char *find_field(const unsigned char *in, size_t length, uint32_t wanted, size_t *found) {
   const unsigned char *end = in + length;
   while (in < end) {
@@ -181,21 +184,21 @@ static inline const unsigned char *find_field(const unsigned char *in, size_t le
       }
     }
     if ((numbers[0] & 7) == 0) continue;
-    if ((numbers[0] & 7) != 2 || numbers[1] > (uint64_t)(end - in)) return NULL;
+    if ((numbers[0] & 7) != 2 || numbers[1] > (uint64_t)(end - in)) return nullptr;
     if (numbers[0] >> 3 == wanted) {
       *found = (size_t)numbers[1];
       return in;
     }
     in += numbers[1];
   }
-  return NULL;
+  return nullptr;
 }
 
-/* Returns the value in the DATA frame that answers a Range, or NULL if the key does not exist. */
+/* Returns the value in the DATA frame that answers a Range, or nullptr if the key does not exist. */
 static inline const unsigned char *etcd_value(const struct frame *frame, size_t *length) {
-  if (frame->length < 5) return NULL;
+  if (frame->length < 5) return nullptr;
   const unsigned char *pair = find_field(frame->payload + 5, frame->length - 5, 2, length);
-  return pair == NULL ? NULL : find_field(pair, *length, 5, length);
+  return pair == nullptr ? nullptr : find_field(pair, *length, 5, length);
 }
 
 #endif

@@ -5,7 +5,8 @@
 #include "histogram.h"
 #include "program.h"
 
-enum { MS = 1000000, CHECK_NS_MAX = 2000000000 };
+constexpr int MS = 1'000'000;
+constexpr int CHECK_NS_MAX = 2'000'000'000;
 
 struct lane lanes[LANES_MAX];
 struct counters counters;
@@ -62,7 +63,7 @@ void acknowledge(struct lane *lane, uint64_t number, uint64_t now_ns) {
 }
 
 void compare_value(struct lane *lane, const char *value) {
-  uint64_t found = value == NULL ? 0 : strtoull(value, NULL, 16);
+  uint64_t found = value == nullptr ? 0 : strtoull(value, nullptr, 16);
   lane->out = false;
   lane->checked = true;
   if (found >= lane->acknowledged) return;
@@ -122,7 +123,7 @@ void begin_check(uint64_t now_ns) {
 }
 
 void choose_keys(uint64_t now_ns) {
-  int wanted = options.lanes, found[SLOTS] = {0};
+  int wanted = options.lanes, found[SLOTS] = {};
   for (uint32_t number = 0; wanted > 0; number++) {
     struct lane *lane = &lanes[options.lanes - wanted];
     write_key(lane->key, number);

@@ -5,13 +5,12 @@
 #ifndef FAILOVER_LANES_H
 #define FAILOVER_LANES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "failover-options.h"
 #include "workload.h"
 
-enum { UNKNOWNS = 64 };
+constexpr int UNKNOWNS = 64;
 
 struct lane {
   char key[KEY_BYTES];
@@ -54,7 +53,7 @@ void acknowledge(struct lane *lane, uint64_t number, uint64_t now_ns);
  */
 void give_up(struct lane *lane, uint64_t number, bool maybe, int node, uint64_t due_ns);
 
-/* Compares the current value of the key with the expected one. NULL: the key does not exist. */
+/* Compares the current value of the key with the expected one. nullptr: the key does not exist. */
 void compare_value(struct lane *lane, const char *value);
 
 /* Begins to read the keys when all writes have an answer or are given up. */

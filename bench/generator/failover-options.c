@@ -15,7 +15,7 @@ void read_options(int argc, char **argv) {
     else if (strcmp(name, "--patience") == 0) options.patience = atof(value);
     else if (strcmp(name, "--ports") == 0) {
       char *ports = strdup(value);
-      for (char *at = strtok(ports, ","); at != NULL; at = strtok(NULL, ","))
+      for (char *at = strtok(ports, ","); at != nullptr; at = strtok(nullptr, ","))
         if (route_node(&options.route, atoi(at)) < 0) fail(EXIT_USAGE, "too many ports");
       free(ports);
     } else fail(EXIT_USAGE, "%s is unknown", name);

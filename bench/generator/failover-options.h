@@ -2,11 +2,10 @@
 #ifndef FAILOVER_OPTIONS_H
 #define FAILOVER_OPTIONS_H
 
-#include <stdbool.h>
-
 #include "route.h"
 
-enum { LANES_MAX = 4096, CONNECTIONS_MAX = 64 };
+constexpr int LANES_MAX = 4096;
+constexpr int CONNECTIONS_MAX = 64;
 
 struct failover_options {
   bool etcd;

@@ -24,12 +24,17 @@
 #include "program.h"
 #include "protocol.h"
 
-enum { MS = 1000000, BUFFER = 1 << 20, EVENTS = 64, VALUE_BYTES = 16, RING_MAX = 1 << 17 };
+constexpr int MS = 1'000'000;
+constexpr int BUFFER = 1 << 20;
+constexpr int EVENTS = 64;
+constexpr int VALUE_BYTES = 16;
+constexpr int RING_MAX = 1 << 17;
 /*
  * Delays after a failure and before a new connection. They are short against the measured times,
  * but prevent a flood.
  */
-enum { RETRY_NS = 5 * MS, RECONNECT_NS = 10 * MS };
+constexpr int RETRY_NS = 5 * MS;
+constexpr int RECONNECT_NS = 10 * MS;
 
 const char program_name[] = "failover";
 
@@ -118,11 +123,11 @@ static void flush(struct connection *connection, uint64_t now_ns) {
   watch(connection, EPOLL_CTL_MOD, waits);
 }
 
-/* Returns the connection of the lane to a node, or NULL if it can't take two requests now. */
+/* Returns the connection of the lane to a node, or nullptr if it can't take two requests now. */
 static struct connection *open_to(int node, int number) {
   struct connection *connection = &connections[node * options.connections + number % options.connections];
   bool full = BUFFER - connection->out_length < 1024 || connection->count + 2 > ring;
-  return connection->state != OPEN || full ? NULL : connection;
+  return connection->state != OPEN || full ? nullptr : connection;
 }
 
 /* Returns an open connection for the lane. It uses another server if its own has none. */
@@ -131,11 +136,11 @@ static struct connection *connection_of(int number) {
   for (int turn = 0; turn < options.route.nodes; turn++) {
     int node = (lane->node + turn) % options.route.nodes;
     struct connection *connection = open_to(node, number);
-    if (connection == NULL) continue;
+    if (connection == nullptr) continue;
     lane->node = node;
     return connection;
   }
-  return NULL;
+  return nullptr;
 }
 
 static void expect_reply(struct connection *connection, struct pending request) {
@@ -144,23 +149,23 @@ static void expect_reply(struct connection *connection, struct pending request) 
 
 static void issue(int number, uint64_t now_ns) {
   struct lane *lane = &lanes[number];
-  struct connection *asked = lane->asked < 0 ? NULL : open_to(lane->asked, number);
-  struct connection *connection = asked != NULL ? asked : connection_of(number);
+  struct connection *asked = lane->asked < 0 ? nullptr : open_to(lane->asked, number);
+  struct connection *connection = asked != nullptr ? asked : connection_of(number);
   lane->asked = -1;
-  if (connection == NULL) {
+  if (connection == nullptr) {
     lane->due_ns = now_ns + RETRY_NS;
     return;
   }
   if (!checking) lane->number++;
-  char *out = connection->out + connection->out_length, *value = NULL, text[VALUE_BYTES + 1];
-  if (asked != NULL) {
+  char *out = connection->out + connection->out_length, *value = nullptr, text[VALUE_BYTES + 1];
+  if (asked != nullptr) {
     out = put(out, "*1\r\n$6\r\nASKING\r\n");
     expect_reply(connection, (struct pending){.lane = -1, .sent_ns = now_ns});
   }
   snprintf(text, sizeof text, "%016llx", (unsigned long long)lane->number);
   if (options.etcd) {
     out = put_call(out, &connection->h2, checking ? ETCD_RANGE : ETCD_PUT, lane->key, KEY_BYTES, VALUE_BYTES, &value);
-    if (value != NULL) memcpy(value, text, VALUE_BYTES);
+    if (value != nullptr) memcpy(value, text, VALUE_BYTES);
   } else {
     out = put(out, checking ? "*2\r\n$3\r\nGET\r\n$16\r\n" : "*3\r\n$3\r\nSET\r\n$16\r\n");
     memcpy(out, lane->key, KEY_BYTES);
@@ -175,7 +180,7 @@ static void issue(int number, uint64_t now_ns) {
 /* Returns the node that a redirect names, or `otherwise` if it is unknown. */
 static int node_in(const char *redirect, int otherwise) {
   const char *colon = strrchr(redirect, ':');
-  int port = colon == NULL ? 0 : atoi(colon + 1);
+  int port = colon == nullptr ? 0 : atoi(colon + 1);
   for (int i = 0; i < options.route.nodes; i++)
     if (options.route.ports[i] == port) return i;
   return otherwise;
@@ -213,11 +218,11 @@ static size_t receive_resp(struct connection *connection, uint64_t now_ns) {
   while (connection->count > 0) {
     char *line = connection->in + at;
     char *end = memmem(line, connection->in_length - at, "\r\n", 2);
-    if (end == NULL) break;
+    if (end == nullptr) break;
     size_t length = (size_t)(end - line) + 2;
-    const char *value = NULL;
+    const char *value = nullptr;
     if (line[0] == '$' && line[1] != '-') {
-      size_t bytes = strtoull(line + 1, NULL, 10);
+      size_t bytes = strtoull(line + 1, nullptr, 10);
       if (connection->in_length - at < length + bytes + 2) break;
       value = line + length;
       length += bytes + 2;
@@ -240,13 +245,13 @@ static void on_frame(struct connection *connection, const struct frame *frame, u
       size_t length = 0;
       const unsigned char *value = etcd_value(frame, &length);
       request->answered = true;
-      if (value != NULL && length == VALUE_BYTES) memcpy(request->value, value, VALUE_BYTES);
+      if (value != nullptr && length == VALUE_BYTES) memcpy(request->value, value, VALUE_BYTES);
     } else if (frame->type == RST_STREAM || (frame->flags & FLAG_END_STREAM) != 0) {
       struct lane *lane = &lanes[request->lane];
       bool current = lane->out && lane->number == request->number;
       request->done = true;
       if (request->answered && !checking) acknowledge(lane, request->number, now_ns);
-      else if (request->answered && current) compare_value(lane, request->value[0] == 0 ? NULL : request->value);
+      else if (request->answered && current) compare_value(lane, request->value[0] == 0 ? nullptr : request->value);
       else if (current) {
         counters.failed++;
         give_up(lane, request->number, true, (lane->node + 1) % options.route.nodes, now_ns + RETRY_NS);
@@ -312,7 +317,7 @@ static void on_order(uint64_t now_ns) {
   }
   length += (size_t)got;
   text[length] = 0;
-  for (char *end; (end = strchr(text, '\n')) != NULL;) {
+  for (char *end; (end = strchr(text, '\n')) != nullptr;) {
     *end = 0;
     if (strcmp(text, "mark") == 0) reset_figures(now_ns);
     else if (strcmp(text, "report") == 0) print_figures(now_ns);
@@ -335,13 +340,13 @@ static void look_after_connections(uint64_t now_ns) {
   }
 }
 
-static void run(void) {
+static void run() {
   while (!ended) {
     struct epoll_event events[EVENTS];
     int ready = epoll_wait(epoll_fd, events, EVENTS, 1);
     uint64_t now_ns = clock_ns();
     for (int i = 0; i < ready; i++) {
-      if (events[i].data.ptr == NULL) on_order(now_ns);
+      if (events[i].data.ptr == nullptr) on_order(now_ns);
       else on_event(events[i].data.ptr, events[i].events, now_ns);
     }
     for (int i = 0; i < options.lanes; i++) {
@@ -362,7 +367,7 @@ int main(int argc, char **argv) {
   double most = options.lanes + options.rate * options.patience;
   for (ring = 1; ring < most && ring < RING_MAX;) ring *= 2;
   epoll_fd = epoll_create1(0);
-  struct epoll_event orders = {.events = EPOLLIN, .data.ptr = NULL};
+  struct epoll_event orders = {.events = EPOLLIN, .data.ptr = nullptr};
   if (epoll_ctl(epoll_fd, EPOLL_CTL_ADD, STDIN_FILENO, &orders) != 0) fail(EXIT_SYSTEM, "epoll_ctl: %s", strerror(errno));
   choose_keys(clock_ns());
   for (int i = 0; i < connection_count; i++) {
@@ -371,7 +376,7 @@ int main(int argc, char **argv) {
     connection->in = malloc(BUFFER);
     connection->out = malloc(BUFFER);
     connection->pending = calloc(ring, sizeof *connection->pending);
-    if (connection->in == NULL || connection->out == NULL || connection->pending == NULL)
+    if (connection->in == nullptr || connection->out == nullptr || connection->pending == nullptr)
       fail(EXIT_SYSTEM, "no memory");
   }
   run();

@@ -7,7 +7,8 @@
 
 #include <stdint.h>
 
-enum { SUB_BITS = 6, BUCKETS = (64 - SUB_BITS + 1) << SUB_BITS };
+constexpr int SUB_BITS = 6;
+constexpr int BUCKETS = (64 - SUB_BITS + 1) << SUB_BITS;
 
 struct histogram {
   uint64_t counts[BUCKETS];

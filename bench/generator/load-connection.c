@@ -15,14 +15,15 @@
  * Bound on the requests of one connection in an open loop. It is enough for half a minute at 20
  * k/s over 50 connections.
  */
-enum { OPEN_LOOP_PENDING_MAX = 16384, INPUT_BYTES = 1 << 16 };
+constexpr int OPEN_LOOP_PENDING_MAX = 16384;
+constexpr int INPUT_BYTES = 1 << 16;
 
 struct connection *connections;
 int epoll_fd;
 
 void *allocate(size_t count, size_t size) {
   void *memory = calloc(count, size);
-  if (memory == NULL) fail(EXIT_SYSTEM, "no memory for %zu bytes", count * size);
+  if (memory == nullptr) fail(EXIT_SYSTEM, "no memory for %zu bytes", count * size);
   return memory;
 }
 
@@ -62,7 +63,7 @@ void drop_first(struct connection *connection) {
   connection->count--;
 }
 
-void connect_all(void) {
+void connect_all() {
   uint32_t ring = 1;
   uint32_t wanted = options.rate > 0 ? OPEN_LOOP_PENDING_MAX : options.pipeline_max;
   while (ring < wanted + (options.wait > 0)) ring *= 2;

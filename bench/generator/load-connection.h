@@ -2,7 +2,6 @@
 #ifndef LOAD_CONNECTION_H
 #define LOAD_CONNECTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -31,7 +30,7 @@ extern struct connection *connections;
 extern int epoll_fd;
 
 /* Opens all connections of `options`. */
-void connect_all(void);
+void connect_all();
 
 /* Returns a place for `bytes` bytes behind the data that waits to be sent. */
 char *reserve_output(struct connection *connection, size_t bytes);

@@ -4,7 +4,8 @@
 
 #include "program.h"
 
-enum { CONNECTIONS_MAX = 16384, PIPELINE_MAX = 4096 };
+constexpr int CONNECTIONS_MAX = 16384;
+constexpr int PIPELINE_MAX = 4096;
 
 const char *const operation_names[] = {"get", "set", "mixed", "load", "check"};
 
@@ -34,7 +35,7 @@ static int one_of(const char *name, const char *const *names, int count) {
   fail(EXIT_USAGE, "--%s: %s is unknown", name, optarg);
 }
 
-static void read_pipeline(void) {
+static void read_pipeline() {
   char *end;
   unsigned long min = strtoul(optarg, &end, 10), max = min;
   if (*end == '-') max = strtoul(end + 1, &end, 10);
@@ -44,8 +45,8 @@ static void read_pipeline(void) {
   options.pipeline_max = (uint32_t)max;
 }
 
-static void read_pids(void) {
-  for (char *at = strtok(optarg, ","); at != NULL; at = strtok(NULL, ",")) {
+static void read_pids() {
+  for (char *at = strtok(optarg, ","); at != nullptr; at = strtok(nullptr, ",")) {
     if (options.pid_count == PIDS_MAX || atoi(at) < 1) fail(EXIT_USAGE, "--pid must be up to %d numbers", PIDS_MAX);
     options.pids[options.pid_count++] = atoi(at);
   }
@@ -55,9 +56,9 @@ void read_options(int argc, char **argv) {
   static const char *const protocols[] = {"resp", "memcached", "etcd"};
   static const char *const names[] = {"host", "port", "pid", "connections", "pipeline", "keys", "value", "operation",
                                       "protocol", "seconds", "requests", "warmup", "rate", "salt", "seed", "check", "silence", "route", "wait"};
-  enum { COUNT = sizeof names / sizeof *names };
-  struct option table[COUNT + 1] = {0};
-  for (int i = 0; i < COUNT; i++) table[i] = (struct option){names[i], required_argument, NULL, 0};
+  constexpr int COUNT = sizeof names / sizeof *names;
+  struct option table[COUNT + 1] = {};
+  for (int i = 0; i < COUNT; i++) table[i] = (struct option){names[i], required_argument, nullptr, 0};
   int index;
   for (int code; (code = getopt_long(argc, argv, "", table, &index)) != -1;) {
     if (code != 0) exit(EXIT_USAGE);

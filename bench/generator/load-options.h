@@ -7,7 +7,7 @@
 #include "protocol.h"
 #include "route.h"
 
-enum { PIDS_MAX = 16 };
+constexpr int PIDS_MAX = 16;
 enum operation { GET, SET, MIXED, LOAD, CHECK };
 extern const char *const operation_names[];
 

@@ -24,7 +24,7 @@
 #error "workload.h writes values on little-endian machines only"
 #endif
 
-enum { EVENTS = 64 };
+constexpr int EVENTS = 64;
 const char program_name[] = "load";
 
 /* State of the current phase. */
@@ -180,8 +180,8 @@ static void receive_frame(struct connection *connection, const struct frame *fra
   if (frame->type == DATA && frame->length > 0) {
     struct pending *request = call_of(connection, frame);
     size_t length = 0;
-    const unsigned char *value = request->kind == READ ? etcd_value(frame, &length) : NULL;
-    bool right = request->kind == WRITE || (value != NULL && length == options.shape.value_bytes &&
+    const unsigned char *value = request->kind == READ ? etcd_value(frame, &length) : nullptr;
+    bool right = request->kind == WRITE || (value != nullptr && length == options.shape.value_bytes &&
                                             value_is((const char *)value, options.shape.value_bytes, request->key, phase.salt));
     if (!right) fail_reply(connection, request, (const char *)value, length);
     request->answered = true;
@@ -231,7 +231,7 @@ static void on_readable(struct connection *connection, bool closed_loop) {
 static void turn(uint64_t wait_ns, bool closed_loop) {
   struct epoll_event events[EVENTS];
   struct timespec wait = {(time_t)(wait_ns / SECOND_NS), (long)(wait_ns % SECOND_NS)};
-  int ready = epoll_pwait2(epoll_fd, events, EVENTS, &wait, NULL);
+  int ready = epoll_pwait2(epoll_fd, events, EVENTS, &wait, nullptr);
   if (ready < 0 && errno != EINTR) fail(EXIT_SYSTEM, "epoll_pwait2: %s", strerror(errno));
   for (int i = 0; i < ready; i++) {
     struct connection *connection = events[i].data.ptr;
@@ -244,16 +244,16 @@ static void turn(uint64_t wait_ns, bool closed_loop) {
          (unsigned long long)(phase.issued - phase.answered), (unsigned long long)phase.issued, options.silence);
 }
 
-static bool issuing(void) { return phase.issued < phase.limit && clock_ns() < phase.end_ns; }
+static bool issuing() { return phase.issued < phase.limit && clock_ns() < phase.end_ns; }
 
-static void run_closed_loop(void) {
+static void run_closed_loop() {
   uint64_t now_ns = clock_ns();
   phase.last_reply_ns = now_ns;
   for (int i = 0; i < options.connections && phase.issued < phase.limit; i++) send_batch(&connections[i], now_ns);
   while (issuing() || phase.answered < phase.issued) turn(SECOND_NS / 10, true);
 }
 
-static void run_open_loop(void) {
+static void run_open_loop() {
   double interval_ns = SECOND_NS / options.rate;
   uint64_t start_ns = phase.last_reply_ns = clock_ns();
   uint64_t due_ns = start_ns;
@@ -275,8 +275,8 @@ static void run_open_loop(void) {
   while (phase.answered < phase.issued) turn(SECOND_NS / 10, false);
 }
 
-static struct cpu cpu_now(void) {
-  struct cpu cpu = {0};
+static struct cpu cpu_now() {
+  struct cpu cpu = {};
   struct rusage own;
   for (int i = 0; i < options.pid_count; i++)
     if (!cpu_seconds(options.pids[i], &cpu.server_user, &cpu.server_system))
@@ -289,7 +289,7 @@ static struct cpu cpu_now(void) {
   return cpu;
 }
 
-static void run(void) {
+static void run() {
   if (options.rate > 0 && phase.operation == options.operation) run_open_loop();
   else run_closed_loop();
 }
@@ -308,7 +308,7 @@ static void begin_phase(enum operation operation, uint64_t limit, double seconds
 /*
  * Reads back a sample of the keys that this run wrote, and compares them with the written values.
  */
-static uint64_t check_written(void) {
+static uint64_t check_written() {
   uint32_t *numbers = allocate(options.check + 1, sizeof *numbers);
   uint64_t count = 0, start = random_below(&randomness, options.keys);
   for (uint64_t i = 0; i < options.keys && count < options.check; i++) {

@@ -8,15 +8,18 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { SECOND_NS = 1000000000 };
-enum { EXIT_USAGE = 2, EXIT_WRONG = 3, EXIT_SYSTEM = 4 };
+constexpr int SECOND_NS = 1'000'000'000;
+constexpr int EXIT_USAGE = 2;
+constexpr int EXIT_WRONG = 3;
+constexpr int EXIT_SYSTEM = 4;
 
 /* Precedes each error message. */
 extern const char program_name[];
 
-_Noreturn static inline void fail(int code, const char *format, ...) {
+[[noreturn, gnu::format(printf, 2, 3)]]
+static inline void fail(int code, const char *format, ...) {
   va_list list;
-  va_start(list, format);
+  va_start(list);
   fprintf(stderr, "%s: ", program_name);
   vfprintf(stderr, format, list);
   fprintf(stderr, "\n");
@@ -24,7 +27,7 @@ _Noreturn static inline void fail(int code, const char *format, ...) {
   exit(code);
 }
 
-static inline uint64_t clock_ns(void) {
+static inline uint64_t clock_ns() {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
   return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;

@@ -11,7 +11,9 @@
 #include "workload.h"
 
 enum protocol { RESP, MEMCACHED, ETCD };
-enum { REPLY_MORE = 0, REPLY_WRONG = -1, HEADER_BYTES_MAX = 96 };
+constexpr int REPLY_MORE = 0;
+constexpr int REPLY_WRONG = -1;
+constexpr int HEADER_BYTES_MAX = 96;
 
 struct shape {
   enum protocol protocol;
@@ -119,7 +121,7 @@ static inline void describe_right(char *out, size_t size, const struct shape *sh
     snprintf(out, size, "%s", shape->protocol == RESP ? "+OK" : "STORED");
     return;
   }
-  char value[33] = {0};
+  char value[33] = {};
   uint32_t shown = shape->value_bytes < 32 ? shape->value_bytes : 32;
   write_value(value, shown, number, salt < 0 ? 0 : (unsigned)salt);
   snprintf(out, size, "%u bytes \"%s%s\"%s", shape->value_bytes, value,

@@ -5,13 +5,14 @@
 #ifndef ROUTE_H
 #define ROUTE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { SLOTS = 16384, NODES_MAX = 16, NOWHERE = 255 };
+constexpr int SLOTS = 16384;
+constexpr int NODES_MAX = 16;
+constexpr int NOWHERE = 255;
 
 struct route {
   int ports[NODES_MAX];
@@ -63,7 +64,7 @@ static inline bool route_read(struct route *route, const char *text) {
     memset(route->node_of_slot + first, node, last - first + 1);
     text = *end == ',' ? end + 1 : end;
   }
-  return memchr(route->node_of_slot, NOWHERE, SLOTS) == NULL;
+  return memchr(route->node_of_slot, NOWHERE, SLOTS) == nullptr;
 }
 
 #endif

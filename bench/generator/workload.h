@@ -10,11 +10,11 @@
 #ifndef WORKLOAD_H
 #define WORKLOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
-enum { KEY_BYTES = 16, SALTS = 64 };
+constexpr int KEY_BYTES = 16;
+constexpr int SALTS = 64;
 
 static inline uint64_t mix(uint64_t x) {
   x += 0x9e3779b97f4a7c15ull;
