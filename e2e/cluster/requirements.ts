@@ -58,9 +58,7 @@ export async function requireMachine(environment: NodeJS.ProcessEnv): Promise<vo
 
 export function requireGo(environment: NodeJS.ProcessEnv): void {
   if (findTool('go', environment) === undefined) {
-    throw new ClusterError(
-      'Go 1.24 or later builds etcd once (https://go.dev/dl, or Debian 13: apt-get install golang-go).',
-    );
+    throw new ClusterError('Go 1.27 or later builds etcd once (https://go.dev/dl).');
   }
 }
 

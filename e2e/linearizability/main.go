@@ -12,10 +12,11 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -98,12 +99,7 @@ func read(file string) (map[string][]porcupine.Operation, error) {
 func judge(keys map[string][]porcupine.Operation, limit time.Duration, visualize string) judgement {
 	begin := time.Now()
 	judged := judgement{Verdict: "linearizable", Keys: len(keys), Bad: []string{}, Undecided: []string{}}
-	names := make([]string, 0, len(keys))
-	for name := range keys {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(keys)) {
 		operations := keys[name]
 		judged.Operations += len(operations)
 		left := limit - time.Since(begin)
