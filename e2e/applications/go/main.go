@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"sort"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -99,7 +99,7 @@ func keys(client redis.UniversalClient) {
 		equal(len(must(client.MGet(ctx, names...).Result())), count)
 		equal(must(client.Del(ctx, names...).Result()), count)
 	}
-	sort.Strings(found)
+	slices.Sort(found)
 	equal(fmt.Sprint(found), fmt.Sprint(names))
 
 	type user struct {

@@ -1,7 +1,8 @@
 module rdb.dev/ratelimit
 
-go 1.26.0
+go 1.27
 
+// The libraries have the versions that the service requires. It does not compile with the latest ones.
 tool github.com/envoyproxy/ratelimit/src/service_cmd
 
 require (
