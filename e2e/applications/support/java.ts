@@ -13,7 +13,7 @@ export async function compileJava(
   name: string,
   { folder, programs }: { readonly folder: string; readonly programs: readonly string[] },
 ): Promise<readonly string[]> {
-  const howToInstall = 'apt-get install maven default-jdk-headless';
+  const howToInstall = 'install JDK 25 and Maven 3.10, or later versions';
   const maven = requireTool('mvn', howToInstall);
   const compiler = requireTool('javac', howToInstall);
   const sources = programs.map((program) => join(folder, `${program}.java`));
@@ -23,10 +23,12 @@ export async function compileJava(
     inputs: [pom, ...sources].map((file) => readFileSync(file)),
     install: async (target) => {
       const options = ['--quiet', '--batch-mode', '--file', pom, `-DoutputDirectory=${target}/lib`];
-      const copy = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
-      await runProgram([maven, ...options, copy], { deadlineMs: installMs });
-      const compile = [compiler, '-cp', `${target}/lib/*`, '-d', join(target, 'classes')];
-      await runProgram([...compile, ...sources], { deadlineMs: installMs });
+      const goals = ['enforcer:enforce', 'dependency:copy-dependencies'];
+      await runProgram([maven, ...options, ...goals], { deadlineMs: installMs });
+      const paths = ['-cp', `${target}/lib/*`, '-d', join(target, 'classes')];
+      await runProgram([compiler, '--release', '25', ...paths, ...sources], {
+        deadlineMs: installMs,
+      });
     },
   });
   const path = `${installed}/classes:${installed}/lib/*`;
