@@ -9,6 +9,8 @@ litellm_settings:
   cache: true
   cache_params:
     type: redis
+    # By default, each key has its own cache. The test asks with several keys.
+    exact_cache_scope: team
 general_settings:
   custom_auth: authentication.login
   # Without this, a limit without a database would hold for one process.
