@@ -1,13 +1,16 @@
 /** Installs Python applications from PyPI. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { ClusterError } from '../../cluster/errors.ts';
 import { installOnce, requireTool } from './install.ts';
 import { installMs } from './limits.ts';
 import { runProgram } from './program.ts';
 
-const howToInstall = 'install Python 3.11 or later with pip (Debian: python3 python3-pip)';
+/** The files `requirements.txt` are resolved for Python 3 with this minor version. */
+const minorVersion = 15;
+const howToInstall = `install Python 3.${minorVersion} or later with pip (https://www.python.org/downloads)`;
 /** Installs packages ten times as fast as pip. */
-const uvVersion = '0.13.15';
+const uvVersion = '0.14.1';
 
 /**
  * Installs the packages of `requirements.txt` in the folder of a test, and returns the path of a
@@ -17,8 +20,7 @@ const uvVersion = '0.13.15';
  * into a file `names.in`, and run `uv pip compile --no-annotate --no-header names.in`.
  */
 export async function installPython(name: string, folder: string): Promise<string> {
-  const python = requireTool('python3', howToInstall);
-  const version = await runProgram([python, '--version']);
+  const { python, version } = await requirePython();
   const uv = await installUv(python, version);
   const requirements = join(folder, 'requirements.txt');
   const installed = await installOnce({
@@ -33,6 +35,14 @@ export async function installPython(name: string, folder: string): Promise<strin
     },
   });
   return join(installed, 'bin', 'python3');
+}
+
+/** Returns the path and the version of Python. Throws ClusterError if it is missing or too old. */
+async function requirePython(): Promise<{ readonly python: string; readonly version: string }> {
+  const python = requireTool('python3', howToInstall);
+  const version = await runProgram([python, '--version']);
+  if (Number(/^Python 3\.(\d+)/m.exec(version)?.[1]) >= minorVersion) return { python, version };
+  throw new ClusterError(`${python} is ${version.trim()}, which is too old: ${howToInstall}`);
 }
 
 async function installUv(python: string, version: string): Promise<string> {
@@ -55,7 +65,7 @@ async function installUv(python: string, version: string): Promise<string> {
  * which aren't installed.
  */
 export async function installSources(name: string, folder: string): Promise<string> {
-  const python = requireTool('python3', howToInstall);
+  const { python } = await requirePython();
   const requirements = readFileSync(join(folder, 'requirements.txt'), 'utf8');
   const one = requirements.split('\n').find((line) => line.startsWith(`${name}==`));
   if (one === undefined) throw new RangeError(`${folder}/requirements.txt has no line ${name}==…`);
