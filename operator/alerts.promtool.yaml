@@ -145,11 +145,19 @@ tests:
       - {series: 'rdb_operator_leader{pod="operator"}', values: '1x200'}
       - {series: 'rdb_operator_condition{cluster="demo",type="Degraded",reason="HostsLost"}', values: '1x2 stale'}
       - {series: 'rdb_operator_condition{cluster="demo",type="Degraded",reason="NodesUnhealthy"}', values: '_x3 1x60'}
+      - {series: 'rdb_operator_condition{cluster="kept",type="Degraded",reason="TolerationsLimited"}', values: '_x10 1x9 stale'}
+      - {series: 'rdb_operator_condition{cluster="kept",type="Degraded",reason="HostsLost"}', values: '_x20 1x40'}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 4m}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
         exp_samples: [{labels: '{alertname="RDbDegraded"}', value: 1}]
+      - expr: count by (reason) (ALERTS{alertstate="firing",cluster="kept"})
+        eval_time: 16m
+        exp_samples: [{labels: '{reason="TolerationsLimited"}', value: 1}]
+      - expr: count by (reason) (ALERTS{alertstate="firing",cluster="kept"})
+        eval_time: 26m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: RDbChangeStuck
     interval: 1m
     input_series:

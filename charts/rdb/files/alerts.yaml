@@ -106,7 +106,10 @@ groups:
   - name: r-db-operation
     rules:
       - alert: RDbDegraded
-        expr: max without (reason) (rdb_operator_condition{type="Degraded"}) == 1
+        # TolerationsLimited can last for months. Its own series keeps it from hiding the start of another fault.
+        expr: >-
+          max without (reason) (rdb_operator_condition{type="Degraded", reason!="TolerationsLimited"}) == 1
+          or rdb_operator_condition{type="Degraded", reason="TolerationsLimited"} == 1
         for: 5m
         labels:
           severity: warning
