@@ -5,7 +5,6 @@ import { gatherChunks } from './gather-chunks.ts';
 import { readAheadBytes } from './limits.ts';
 
 describe('the gathered chunks of a live source', () => {
-  // Only Node.js 26 and later can fail this.
   it('stay bounded if short and long chunks alternate', async () => {
     const pair = [Buffer.alloc(10), Buffer.alloc(100_000)];
     const sent = Array.from({ length: 300 }, () => pair).flat();

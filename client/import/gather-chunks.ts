@@ -8,7 +8,7 @@ export async function* gatherChunks(
 ): AsyncGenerator<Buffer> {
   const chunks = Readable.from(source, { objectMode: false, highWaterMark: readAheadBytes });
   for await (const first of chunks as AsyncIterable<Buffer>) {
-    // From version 26 on, Node.js doesn't join the gathered chunks.
+    // Node.js doesn't join the gathered chunks.
     // A longer read would raise `highWaterMark` for good.
     const bytes = Math.min(chunks.readableLength, readAheadBytes);
     yield bytes > 0 ? Buffer.concat([first, chunks.read(bytes)]) : first;

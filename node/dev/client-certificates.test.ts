@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { runCommandLine } from '@r-db/client/cli/run-command-line.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
@@ -34,7 +35,7 @@ describe('the client certificate of rdb', function () {
       ...{ stdout: output, stderr: output, openInput: () => Readable.from([]) },
       runProgram: async () => 0,
     });
-    return String(output.read());
+    return await text(output.end());
   }
 
   before(async () => {
@@ -45,7 +46,7 @@ describe('the client certificate of rdb', function () {
       ...{ 'ca.crt': authority.certificate, 'tls.crt': node.certificate, 'tls.key': node.key },
       ...{ 'app.crt': client.certificate, 'app.key': client.key },
     };
-    for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
+    for (const [name, pem] of Object.entries(files)) await writeFile(join(directory, name), pem);
     const settings = { RDB_TLS_DIRECTORY: directory, RDB_TLS_CLIENT_CERTIFICATES: 'Required' };
     cluster = await startLocalCluster({ ports: await freePorts(1), shards: 1, settings });
   });

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { sharedLookup as lookup } from '@r-db/kubernetes/shared-lookup.ts';
-import { compactInput } from '../sockets/compact-chunks.ts';
+import { compactInput, readWaiting } from '../sockets/compact-chunks.ts';
 import { limits } from '../sockets/limits.ts';
 import type { TopologySource } from './grpc-context.ts';
 import { tunnelBufferBytes } from './limits.ts';
@@ -41,7 +41,7 @@ export class Tunnels {
    * its first bytes. The socket is paused.
    */
   accept(socket: Socket, onOther: () => void): void {
-    const first = socket.read() as Buffer | null;
+    const first = readWaiting(socket);
     if (first === null) {
       socket.destroy();
       return;

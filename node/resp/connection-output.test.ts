@@ -54,7 +54,8 @@ describe('messages for a client that reads nothing', () => {
       publish(...long);
       expect(writes.length).to.be.below(5);
       output[event]();
-      for (const bytes of writes) expect(bytes.buffer.byteLength).to.be.at.most(2 ** 16);
+      // The pool of Node.js has 64 KiB, and 64 bytes to align them.
+      for (const bytes of writes) expect(bytes.buffer.byteLength).to.be.at.most(2 ** 16 + 64);
       expect(String(Buffer.concat(writes))).to.equal([...messages, ...long].join(''));
     });
   }

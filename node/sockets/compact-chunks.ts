@@ -53,6 +53,18 @@ export function copyChunks(chunks: readonly Uint8Array[]): Buffer {
   return copy;
 }
 
+/**
+ * Returns all bytes that wait, or null. `read()` returns only one chunk, and no event may report the others.
+ * `read(bytes)` could raise the limit of the stream for good.
+ */
+export function readWaiting(stream: Readable): Buffer | null {
+  const first: Buffer | null = stream.read();
+  if (first === null || stream.readableLength === 0) return first;
+  const chunks = [first];
+  while (stream.readableLength > 0) chunks.push(stream.read());
+  return copyChunks(chunks);
+}
+
 /** The stream stops reading when this many bytes wait in it. Node.js has that option only for new streams. */
 export function limitReadAhead(stream: Readable, bytes: number): void {
   Object.assign(Reflect.get(stream, '_readableState'), { highWaterMark: bytes });

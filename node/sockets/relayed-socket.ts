@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import { ChainGate } from '@r-db/tls/chain-gate.ts';
 import { guardAlerts } from '@r-db/tls/guard-alerts.ts';
 import { checkHellos, hasEncryptedRecord } from './client-hello.ts';
-import { copyChunks, limitReadAhead } from './compact-chunks.ts';
+import { copyChunks, limitReadAhead, readWaiting } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
 export interface RelayListener {
@@ -59,7 +59,7 @@ export class RelayedSocket extends Duplex {
     if (this.destroyed || this.#isSecure) return;
     const socket = this.#socket;
     const isTooLong = socket.readableLength > this.#bytesLeft;
-    const bytes = socket.read(isTooLong ? this.#bytesLeft : undefined) as Buffer | null;
+    const bytes = isTooLong ? (socket.read(this.#bytesLeft) as Buffer | null) : readWaiting(socket);
     if (bytes !== null) this.#passBytes(bytes);
     // If the handshake has just ended, the rest is data.
     if (isTooLong && !this.#isSecure) this.destroy();

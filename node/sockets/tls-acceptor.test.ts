@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { mock } from 'node:test';
 import { connect } from 'node:tls';
 import { expect } from 'chai';
@@ -48,6 +49,28 @@ describe('the acceptor of TLS', () => {
     timers.enable({ apis: ['Date'], now: Date.now() + 2 * 86_400_000 });
     expect(await visit()).to.equal('refused');
   });
+
+  for (const clients of ['None', 'Required'] as const) {
+    it(`reads all waiting chunks of a handshake, with client certificates ${clients}`, async () => {
+      const { certificate: ca, issue } = makeAuthority();
+      const acceptor = new TlsAcceptor({ ...issue('node'), authorities: ca, clients });
+      const onAccepted = (socket: Socket) => socket.resume().end('hello');
+      await using server = createServer({ pauseOnConnect: true }, (socket) => {
+        acceptor.accept(socket, { onAccepted, onPlain: () => {}, onFailure: () => {} });
+        const push = socket.push.bind(socket);
+        socket.push = (chunk: Buffer | null) => {
+          if (chunk === null) return push(null);
+          // Each piece is too long to be merged with the next one.
+          for (const piece of [chunk.subarray(0, -8), chunk.subarray(-8, -1)]) push(piece);
+          return push(chunk.subarray(-1));
+        };
+      });
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const { address: host, port } = server.address() as AddressInfo;
+      const { certificate: cert, key } = issue('client');
+      expect(await text(connect({ host, port, ca, cert, key }))).to.equal('hello');
+    });
+  }
 
   it('accepts a socket while an earlier one with the same addresses closes', async () => {
     const certificates = { ...makeAuthority().issue('node'), authorities: undefined };

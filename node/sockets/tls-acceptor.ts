@@ -8,7 +8,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { handshakeRecord } from '@r-db/tls/record-types.ts';
 import { checkHellos, keyGroups } from './client-hello.ts';
 import { clientSockets } from './client-sockets.ts';
-import { compactInput, copyChunks } from './compact-chunks.ts';
+import { compactInput, copyChunks, readWaiting } from './compact-chunks.ts';
 import { guardTls } from './guard-tls.ts';
 import { HandshakePace } from './handshake-pace.ts';
 import { limits } from './limits.ts';
@@ -115,7 +115,7 @@ export class TlsAcceptor {
     let isSilent = true;
     const readFirst = (): void => {
       isSilent = false;
-      const first = socket.read() as Buffer | null;
+      const first = readWaiting(socket);
       if (first === null) {
         // A probe that only checks whether the port is open.
         socket.destroy();
@@ -161,7 +161,7 @@ export class TlsAcceptor {
         this.#handshakes.addStep(pending, () => beginHandshake(state === 'final'));
       }
     };
-    const readMore = (): void => addChunk(socket.read());
+    const readMore = (): void => addChunk(readWaiting(socket));
     socket.on('readable', readMore);
     addChunk(first);
   }
