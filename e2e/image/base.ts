@@ -1,6 +1,6 @@
 /** Makes the lower layer: only Node.js and its libraries. There is no shell and no tool. */
 import { copyFileSync, existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { hashOf, once } from '../cluster/cache.ts';
 import type { Layout } from '../cluster/layout.ts';
 import { runCommand } from '../cluster/run-command.ts';
@@ -23,7 +23,8 @@ export async function baseLayer(layout: Layout): Promise<Base> {
   const node = realpathSync(process.execPath);
   const libraries = await librariesOf(node);
   const digests = await Promise.all([node, ...libraries].map(digestOf));
-  const key = hashOf(...libraries, ...digests, accounts);
+  const places = placeLibraries(libraries);
+  const key = hashOf(...places.values(), ...digests, accounts);
   const folder = join(layout.cache, `image-base-${key}`);
   await once(folder, 'the base of the image', async (attempt) => {
     const root = join(attempt, 'root');
@@ -32,7 +33,7 @@ export async function baseLayer(layout: Layout): Promise<Base> {
       copyFileSync(from, join(root, to));
     };
     copy(node, nodePath);
-    for (const library of libraries) copy(library, library);
+    for (const [library, place] of places) copy(library, place);
     for (const name of ['etc', 'tmp', 'app']) mkdirSync(join(root, name), { recursive: true });
     writeFileSync(join(root, 'etc', 'passwd'), accounts);
     await layerOf(root, join(attempt, 'layer.tar'));
@@ -40,6 +41,19 @@ export async function baseLayer(layout: Layout): Promise<Base> {
   const archive = join(folder, 'layer.tar');
   const layer = { archive, digest: await digestOf(archive) };
   return { root: join(folder, 'root'), layer, key, files: [node, ...libraries] };
+}
+
+/**
+ * Returns the path of each library in the image. The image has no `ld.so.cache`, so the loader only searches
+ * its default folders, such as that of the C library. The program names the loader by its path.
+ */
+export function placeLibraries(libraries: readonly string[]): ReadonlyMap<string, string> {
+  const libc = libraries.find((path) => basename(path).startsWith('libc.so'));
+  const placeOf = (path: string): string =>
+    libc === undefined || basename(path).startsWith('ld-')
+      ? path
+      : join(dirname(libc), basename(path));
+  return new Map(libraries.map((path) => [path, placeOf(path)]));
 }
 
 /** The pods can use any user ID. This one has a name. */
