@@ -1,4 +1,5 @@
 /** Splits shards of real nodes while Redis clients and gRPC clients use them. */
+import { setTimeout as wait } from 'node:timers/promises';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
 import { slotCount } from '@r-db/proto/limits.ts';
@@ -130,6 +131,8 @@ describe('a cluster whose shards split', function () {
   }
 
   async function sumOfMetric(name: string): Promise<number> {
+    // A node keeps its page for a second. Pages from before a hand-over would count a shard twice, or not at all.
+    await wait(1_000);
     const pages = await Promise.all(
       cluster.ports.map(async ({ metrics }) => {
         const page = await fetch(`http://127.0.0.1:${metrics}/metrics`);
