@@ -2,11 +2,17 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
+import { createSecureServer } from 'node:http2';
 import { createRequire } from 'node:module';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createServer as createTlsServer } from 'node:tls';
+import { mock } from 'node:test';
+import {
+  createServer as createTlsServer,
+  getCACertificates,
+  setDefaultCACertificates,
+} from 'node:tls';
 import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
@@ -212,6 +218,33 @@ describe('the S3 store', function () {
     const { port } = secure.address() as AddressInfo;
     const store = new S3Store({ ...options, endpoint: `https://127.0.0.1:${port}` });
     expect(await store.list().catch(String)).to.match(/NODE_EXTRA_CA_CERTS.*spec.jobs.ca/);
+  });
+
+  it('repeats a request on a new connection if its own is silent, also if the store offers HTTP/2', async () => {
+    await using stack = new AsyncDisposableStack();
+    const { certificate: ca, issue } = makeAuthority();
+    const { certificate: cert, key } = issue('store');
+    stack.adopt(getCACertificates(), setDefaultCACertificates);
+    setDefaultCACertificates([ca]);
+    let attempt = new AbortController();
+    const timeout = mock.method(AbortSignal, 'timeout', () => {
+      attempt = new AbortController();
+      return attempt.signal;
+    });
+    stack.defer(() => timeout.mock.restore());
+    let silentPort: number | undefined;
+    const secure = createSecureServer({ cert, key, allowHTTP1: true }, ({ socket }, response) => {
+      silentPort ??= socket.remotePort;
+      if (socket.remotePort === silentPort) attempt.abort();
+      else response.end('</ListBucketResult>');
+    });
+    stack
+      .use(secure)
+      .on('connection', (socket: Socket) => stack.defer(() => void socket.destroy()));
+    await once(secure.listen(0, '127.0.0.1'), 'listening');
+    const { port } = secure.address() as AddressInfo;
+    const store = new S3Store({ ...options, endpoint: `https://127.0.0.1:${port}` });
+    expect(await store.list()).to.deep.equal([]);
   });
 
   it('repeats a list that ends early', async () => {

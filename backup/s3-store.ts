@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { isUnknownIssuer } from '@r-db/client/tls-settings.ts';
 import { AwsClient } from 'aws4fetch';
+import { avoidHttp2 } from './avoid-http2.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { BackupError } from './errors.ts';
 import { s3AttemptsMax, s3PartBytes, s3TimeoutMs } from './limits.ts';
@@ -162,7 +163,7 @@ export class S3Store implements BackupStore {
     for (let attempt = 1; ; attempt++) {
       const signal = AbortSignal.timeout(s3TimeoutMs);
       const answer = await this.#client
-        .fetch(url, { method, headers, signal, ...content })
+        .fetch(url, { method, headers, signal, ...content, ...avoidHttp2() })
         .then((response) => readAnswer(response, { method, result }))
         .catch((error: Error) => error);
       const hasAnswer = !(answer instanceof Error);
