@@ -5,7 +5,9 @@
  * TLS connection for every request, so they are used only with a proxy.
  */
 import { Agent as HttpAgent } from 'node:http';
-import type { AgentOptions, RequestOptions } from 'node:https';
+import type { AgentOptions, Agent as HttpsAgent, RequestOptions } from 'node:https';
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import { KubeConfig } from '@kubernetes/client-node';
 import { AgentPool, type Connection } from './api-server-connection.ts';
 
@@ -47,10 +49,22 @@ function connectionOf(config: KubeConfig): Connection {
         headers['Authorization'] = `Basic ${Buffer.from(options.auth).toString('base64')}`;
       }
       const proxied = cluster.proxyUrl !== undefined && options.agent instanceof HttpAgent;
-      const agent = proxied ? (options.agent as HttpAgent) : pool.agent(tlsOf(options));
+      const nameCheck = checkAddressOnly(options.servername);
+      if (!proxied) return { headers, agent: pool.agent({ ...tlsOf(options), ...nameCheck }) };
+      const agent = options.agent as HttpsAgent;
+      Object.assign(agent.options, nameCheck);
       return { headers, agent };
     },
     close: () => pool.close(),
+  };
+}
+
+/** `tls-server-name` can be an IP address, which Node.js refuses to send. Like kubectl, only look for it in the certificate. */
+function checkAddressOnly(name = ''): AgentOptions {
+  if (isIP(name) === 0) return {};
+  return {
+    servername: '',
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
   };
 }
 
