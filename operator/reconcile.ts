@@ -232,6 +232,7 @@ async function runPhases(
     if (findings.statefulSet === undefined) {
       await updateDisruptionBudget(context, view).catch(ignoreApiError);
     }
+    await removeOutageLimits(context);
     onStatus(await reportStatus(context));
     throw error;
   }

@@ -67,6 +67,22 @@ describe('the time that a pod tolerates an outage of its host', () => {
     expect(world.reasonOf('ConfigurationValid')).to.equal('Invalid');
   });
 
+  it('loses its limit while errors of the API server block other changes', async () => {
+    world.create();
+    await world.settle();
+    world.api.setFault(({ verb, resource }) =>
+      verb === 'update' && resource.kind === 'StatefulSet' ? { code: 500 } : undefined,
+    );
+    world.editSpec({ terminationGracePeriodSeconds: 60 });
+    world.edit(resourceTypes.Pod, 'demo-0', (before) => ({
+      ...before,
+      spec: { ...before.spec, tolerations: [limited(unreachable)] },
+    }));
+    await world.reconcile({ failures: limits.failuresUnreported }).catch(() => undefined);
+    expect(world.reasonOf('Degraded')).to.equal('ApiErrors');
+    expect(pod().spec?.['tolerations']).to.deep.equal([toleration(unreachable)]);
+  });
+
   it('keeps its limit while the cluster is paused', async () => {
     world.create();
     await world.settle();
