@@ -7,9 +7,9 @@
  *
  * The phases run in this order: `provisionObjects`, `checkLeases`, `updateRunningNodes`,
  * `carryOutRequests`, `updateAssignments`, `recoverShards`, `reinstateReplicas`, `restartLostShards`,
- * `recreateLeases`, `replaceNextPod`, `spreadPods`, `autoscale`, `splitShards`, `restoreOnce`,
- * `runBackups`, `runImports`, `removeOutageLimits`, `reportStatus`. With `spec.hibernate`, only
- * `hibernate` and the last four run.
+ * `recreateLeases`, `replaceNextPod`, `moveEmptyPod`, `spreadPods`, `autoscale`, `splitShards`,
+ * `restoreOnce`, `runBackups`, `runImports`, `removeOutageLimits`, `reportStatus`. Each reconcile begins
+ * with `retainVolumes` and `observeRestore`. With `spec.hibernate`, only `hibernate` and the last four follow.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { recordEndedPods } from './ended-pods.ts';
