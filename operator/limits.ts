@@ -73,7 +73,7 @@ export const limits = {
   watchErrorAgainMs: 600_000,
   /** Clusters that are reconciled at the same time. More would only wait for the API server. */
   workers: 4,
-  /** The highest value of `spec.nodes`. */
+  /** The highest value of `spec.nodes`. The operator ignores Leases, pods and claims of further nodes. */
   nodesMax: 1_024,
   /** Clusters in the queue. This is far more than one API server can serve. */
   queueKeysMax: 10_000,

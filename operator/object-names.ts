@@ -1,5 +1,6 @@
 /** Names, labels and annotations of the objects that the operator creates. */
-import { appName, labelNames, managedBy } from '@r-db/proto/leases.ts';
+import { appName, labelNames, managedBy, nodeOfLeaseName } from '@r-db/proto/leases.ts';
+import { limits } from './limits.ts';
 
 /** Label on every object of a cluster. */
 export const labelCluster = labelNames.cluster;
@@ -132,7 +133,17 @@ export function nodeName(cluster: string, ordinal: number): string {
 export function ordinalOf(cluster: string, node: string): number | undefined {
   if (!node.startsWith(`${cluster}-`)) return undefined;
   const digits = node.slice(cluster.length + 1);
-  return /^(0|[1-9][0-9]{0,4})$/.test(digits) ? Number(digits) : undefined;
+  return /^(0|[1-9][0-9]*)$/.test(digits) ? boundOrdinal(Number(digits)) : undefined;
+}
+
+/** Returns the ordinal of a node Lease, or undefined if the name is not one of this cluster's nodes. */
+export function ordinalOfLease(cluster: string, lease: string): number | undefined {
+  return boundOrdinal(nodeOfLeaseName(cluster, lease));
+}
+
+/** The highest ordinal sets the size of the StatefulSet. A huge one would exhaust the memory of Kubernetes' controller. */
+function boundOrdinal(ordinal: number | undefined): number | undefined {
+  return ordinal !== undefined && ordinal < limits.nodesMax ? ordinal : undefined;
 }
 
 /** Labels of every object of a cluster. */

@@ -4,7 +4,6 @@ import type { Lease } from '@r-db/leases/lease-store.ts';
 import {
   annotationNames,
   type NodeLeaseContent,
-  nodeOfLeaseName,
   type ShardLeaseContent,
   shardOfLeaseName,
 } from '@r-db/proto/leases.ts';
@@ -17,7 +16,7 @@ import {
   type Pod,
 } from './kubernetes-objects.ts';
 import type { View } from './object-api.ts';
-import { annotations, nodeName, objectNames, ordinalOf } from './object-names.ts';
+import { annotations, nodeName, objectNames, ordinalOf, ordinalOfLease } from './object-names.ts';
 import { parsedNodeLease, parsedShardLease } from './parsed-leases.ts';
 import { findLastSlots, readKnownSplits, type ShardSplit } from './plan/known-splits.ts';
 import { findStoringOrdinals } from './plan/storing-nodes.ts';
@@ -229,7 +228,7 @@ function readLeases(
   for (const object of objects) {
     if (!isOwn(cluster, object)) continue;
     const { name } = object.metadata;
-    const ordinal = nodeOfLeaseName(cluster.metadata.name, name);
+    const ordinal = ordinalOfLease(cluster.metadata.name, name);
     const shard = shardOfLeaseName(cluster.metadata.name, name);
     if (ordinal !== undefined) {
       const { lease, content: parsed } = parsedNodeLease(object);

@@ -63,7 +63,8 @@ async function getUncachedClaims({
   const { name: clusterName, namespace } = cluster.metadata;
   const claims: KubernetesObject[] = [];
   let end = wantedNodes(cluster);
-  for (let ordinal = 0; ordinal <= end + limits.missingClaimsMax; ordinal++) {
+  for (let ordinal = 0; ordinal < limits.nodesMax; ordinal++) {
+    if (ordinal > end + limits.missingClaimsMax) break;
     const name = claimOfNode(nodeName(clusterName, ordinal));
     if (!observed.claims.some(({ metadata }) => metadata.name === name)) {
       const claim = await tools.api.get(PersistentVolumeClaim, { namespace, name });

@@ -81,7 +81,7 @@ describe('a cluster that changes its number of nodes', () => {
     }
     world.edit(resourceTypes.Lease, 'demo-shard-0', (lease) => {
       const annotations = { ...lease.metadata.annotations };
-      annotations['rdb.dev/assignment'] += ',demo-99999';
+      annotations['rdb.dev/assignment'] += ',demo-999';
       return { ...lease, metadata: { ...lease.metadata, annotations } };
     });
     await world.reconcile();

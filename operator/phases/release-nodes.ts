@@ -33,10 +33,7 @@ export async function countPods(context: Context): Promise<number> {
   if (typeof replicas === 'number' && wantedPlacement(context).needsAllPods) return replicas;
   const named = await countNamedPods(context);
   // A node can write any name into a Lease. That may keep pods, but must not add any to an existing StatefulSet.
-  return Math.max(
-    count,
-    Math.min(named, typeof replicas === 'number' ? replicas : limits.nodesMax),
-  );
+  return Math.max(count, typeof replicas === 'number' ? Math.min(named, replicas) : named);
 }
 
 /** Asks the API server, because old caches can lack whole nodes. */

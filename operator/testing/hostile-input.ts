@@ -20,7 +20,15 @@ const counts = fc.constantFrom(
 );
 const amounts = fc.constantFrom(0, 5e-324, 0.1, 0.5, 1, 1e5, 1e9, 1e15, last, 1e308);
 const shards = fc.constantFrom(0, 1, 2, 3, 4, 5, 6, 7, shardsMax - 1, last);
-const nodes = fc.constantFrom('demo-0', 'demo-1', 'demo-2', 'demo-3', 'demo-99999', 'other-0');
+const nodes = fc.constantFrom(
+  'demo-0',
+  'demo-1',
+  'demo-2',
+  'demo-3',
+  'demo-999',
+  'demo-99999',
+  'other-0',
+);
 const members = nodes.map((node) => `${node}/${'f'.repeat(16)}`);
 const times = fc.constantFrom(
   '1970-01-01T00:00:00Z',
