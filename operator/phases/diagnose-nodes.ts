@@ -4,7 +4,7 @@
  * between its own retries.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
-import { timeText } from '../condition-format.ts';
+import { rangesText, timeText } from '../condition-format.ts';
 import type { EventWarning } from '../event-warnings.ts';
 import {
   annotationOf,
@@ -28,6 +28,7 @@ import {
 import { neededNodes } from '../plan/remaining-nodes.ts';
 import { startPatienceMs } from '../plan/start-progress.ts';
 import { toleratesOutOfService } from '../plan/tolerations.ts';
+import { findStartingLeaders } from '../plan/unready-leaders.ts';
 import { type Context, isBlocked, requestRecheck } from '../reconcile-context.ts';
 import { adviseOnDamage, explainClaim } from './explain-claim.ts';
 
@@ -172,6 +173,8 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
     requestRecheck(findings, leftMs);
     return undefined;
   }
+  const lackText = explainLackOfCopies(context, pod);
+  if (lackText !== undefined) return { reason: 'NodesUnhealthy', text: lackText };
   const warnings = await tools.listWarnings({ kind: 'Pod', ...keyOf(pod) });
   const made = Date.parse(pod.metadata.creationTimestamp ?? '') || 0;
   // During an image pull, ignore older warnings. They may come from a temporary failure.
@@ -180,6 +183,21 @@ export async function explainPod(context: Context, pod: Pod): Promise<NodeFault 
   if (last === undefined && uncertain === 'early') return undefined;
   const why = last === undefined ? '' : `: ${last.reason}: ${last.message}`;
   return { reason: 'NodesUnhealthy', text: `${text}${why}` };
+}
+
+/** A starting node only gets ready when its shards accept writes. */
+function explainLackOfCopies(context: Context, pod: Pod): string | undefined {
+  const { observed, resolved } = context;
+  const wanted = resolved.minInSyncReplicas;
+  const lacksCopies = (shard: number): boolean => {
+    const { inSync = [], assignment = [] } = observed.shards.get(shard)?.content ?? {};
+    return inSync.length < Math.min(wanted, assignment.length);
+  };
+  const shards = [...findStartingLeaders(context)]
+    .filter(([shard, leader]) => leader === pod.metadata.name && lacksCopies(shard))
+    .map(([shard]) => shard);
+  if (shards.length === 0) return undefined;
+  return `not ready, because shards ${rangesText(shards)} have fewer than ${wanted} copies in sync. Repair the other nodes, or lower minInSyncReplicas`;
 }
 
 /** True if the pod has passed the step that failed. A container only starts with all of its volumes. */

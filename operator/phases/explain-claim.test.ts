@@ -2,6 +2,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
+import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { World } from '../testing/world.ts';
 
@@ -111,6 +112,75 @@ describe('volumes that stop their pods', () => {
     expect(message?.match(/can have the only copy/g)).to.have.length(3);
     expect(message).not.to.contain('delete');
   });
+
+  /** Only `demo-2` runs. It leads all shards, but never gets ready, because no second copy can join. */
+  async function leaveLastLeader(stopPod: (pod: string) => void): Promise<void> {
+    world.create({ replicationFactor: 3, persistence });
+    await world.passMinutes(1);
+    world.kubernetes.unresolved.add('demo-2');
+    await world.settle();
+    for (const pod of ['demo-0', 'demo-1']) stopPod(pod);
+    world.offsetMs += limits.unhealthyAfterMs;
+    const member = String(world.get(resourceTypes.Lease, 'demo-node-2').spec?.['holderIdentity']);
+    for (const { metadata } of world.list(resourceTypes.Lease)) {
+      if (!metadata.name.includes('-shard-')) continue;
+      const annotations = { ...metadata.annotations, 'rdb.dev/in-sync': member };
+      world.edit(resourceTypes.Lease, metadata.name, (lease) => ({
+        ...lease,
+        metadata: { ...metadata, annotations },
+        spec: { ...lease.spec, holderIdentity: member },
+      }));
+    }
+    const renewTime = new Date(world.nowMs()).toISOString().replace('Z', '000Z');
+    world.edit(resourceTypes.Lease, 'demo-node-2', (lease) => ({
+      ...lease,
+      spec: { ...lease.spec, renewTime },
+    }));
+    setLeaderState({ running: { startedAt: new Date(world.nowMs() - 30_000).toISOString() } });
+  }
+
+  function setLeaderState(state: object): void {
+    const containerStatuses = [{ name: 'node', ready: false, state }];
+    const setState = (pod: KubernetesObject) => ({
+      ...pod,
+      status: { ...pod.status, containerStatuses },
+    });
+    world.edit(resourceTypes.Pod, 'demo-2', setState, 'status');
+  }
+
+  const loseHost = (pod: string) =>
+    leavePending(pod, "1 node(s) didn't match PersistentVolume's node affinity");
+
+  for (const [fault, stopPod] of Object.entries({ damaged: crashWithDamage, away: loseHost })) {
+    it(`have a command for their replacement if they are ${fault}, and the last leader waits for them`, async () => {
+      await leaveLastLeader(stopPod);
+      await world.reconcile();
+      const message = world.condition('Degraded')?.message;
+      expect(message?.match(/delete pod .*/g)).to.deep.equal([
+        'delete pod demo-0',
+        'delete pod demo-1',
+      ]);
+      expect(message).to.contain(
+        'demo-2: not ready, because shards 0-5 have fewer than 2 copies in sync.',
+      );
+    });
+  }
+
+  const endsOfLeader = {
+    'has ended': () => setLeaderState({ terminated: { exitCode: 1 } }),
+    'has restarted': () =>
+      setLeaderState({ running: { startedAt: new Date(world.nowMs() + 2_000).toISOString() } }),
+    'has lost its host': () => world.kubernetes.lostHosts.set('host-2', world.nowMs()),
+  };
+  for (const [end, endLeader] of Object.entries(endsOfLeader)) {
+    it(`have no command for their replacement if that leader ${end}`, async () => {
+      await leaveLastLeader(crashWithDamage);
+      endLeader();
+      await world.reconcile();
+      const message = world.condition('Degraded')?.message;
+      expect(message).to.contain('Keep the volume').and.not.to.contain('delete pvc');
+    });
+  }
 
   it('have one line for each command, so that a person can copy it', async () => {
     world.create({ replicationFactor: 3, persistence });

@@ -2,7 +2,8 @@
 import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
 import { conditionOf } from '../plan/pod-health.ts';
-import { isServedByOthers } from '../plan/serving-copies.ts';
+import { copiesOf } from '../plan/serving-copies.ts';
+import { findStartingLeaders } from '../plan/unready-leaders.ts';
 import type { Context } from '../reconcile-context.ts';
 import { claimOfNode } from '../specs/volumes.ts';
 
@@ -10,10 +11,8 @@ import { claimOfNode } from '../specs/volumes.ts';
 const otherHosts = "didn't match PersistentVolume's node affinity";
 
 /** Returns undefined if the volume is not the cause, or if Kubernetes gives no reason. */
-export async function explainClaim(
-  { observed, resolved, tools }: Context,
-  pod: Pod,
-): Promise<string | undefined> {
+export async function explainClaim(context: Context, pod: Pod): Promise<string | undefined> {
+  const { observed, resolved, tools } = context;
   const { name: node } = pod.metadata;
   const name = claimOfNode(node);
   const claim = observed.claims.find(({ metadata }) => metadata.name === name);
@@ -34,19 +33,34 @@ export async function explainClaim(
   }
   if (conditionOf(pod, 'PodScheduled')?.message?.includes(otherHosts) !== true) return undefined;
   const where = `the volume of ${name} is on a host that can't run the pod. Uncordon or bring back this host`;
-  if (!isServedByOthers(observed, node)) {
+  if (!isServedByOthers(context, node)) {
     return `${where}, because the volume can have the only copy of some shards`;
   }
   return `${where}. Other nodes have the data. If the host is gone for good and another one can run the pod, start with a new volume: ${renewal}`;
 }
 
 /** A node with a damaged volume gives advice about its folder, which nobody can reach in a pod that crashes. */
-export function adviseOnDamage({ observed }: Context, pod: Pod, fault: string): string {
+export function adviseOnDamage(context: Context, pod: Pod, fault: string): string {
   if (!fault.includes(damagedVolumeAdvice)) return fault;
-  const advice = isServedByOthers(observed, pod.metadata.name)
+  const advice = isServedByOthers(context, pod.metadata.name)
     ? `Start with a new volume, because other nodes have the data: ${renewalCommand(pod)}`
     : 'Keep the volume, because it can have the only copy of some shards';
   return `${fault.replace(`. ${damagedVolumeAdvice}`, '')}. ${advice}`;
+}
+
+/**
+ * True if every shard has a serving copy that stays on another node. Otherwise the volume of this node can have the best
+ * copy of a shard, even if it has left the in-sync set. A starting leader counts, because it can wait for this very node.
+ */
+function isServedByOthers(context: Context, node: string): boolean {
+  const { observed } = context;
+  const copies = copiesOf(observed);
+  const leaders = findStartingLeaders(context);
+  return Array.from({ length: observed.shardCount }, (_, shard) => shard).every((shard) => {
+    const serves = (one: string) => copies(shard).inSync.has(one) || leaders.get(shard) === one;
+    const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
+    return assignment.some((one) => one !== node && serves(one));
+  });
 }
 
 function renewalCommand({ metadata: { name, namespace } }: Pod): string {

@@ -87,19 +87,6 @@ export function availableShards(
   );
 }
 
-/**
- * True if every shard has a serving copy that stays on another node. Otherwise the volume of this node can have the best
- * copy of a shard, even if it has left the in-sync set.
- */
-export function isServedByOthers(observed: Observed, node: string): boolean {
-  const copies = copiesOf(observed);
-  return Array.from({ length: observed.shardCount }, (_, shard) => shard).every((shard) =>
-    observed.shards
-      .get(shard)
-      ?.content?.assignment.some((one) => one !== node && copies(shard).inSync.has(one)),
-  );
-}
-
 /** True if the process in this node's pod is an eligible replica. It can become the last copy (rule: last-member-trusted). */
 export function runsEligible({ shards }: Observed, { pod, lease }: ObservedNode): boolean {
   const { member, podUid } = lease?.content ?? {};

@@ -6,7 +6,13 @@ import { nodeLeaseDurationSeconds, sameMember } from '@r-db/proto/leases.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { isNewCluster } from './current-assignments.ts';
-import { isTerminating, mayRunNode, passesProbe } from './pod-health.ts';
+import {
+  isMarkedUnready,
+  isTerminating,
+  mayRunNode,
+  passesProbe,
+  runningSinceMs,
+} from './pod-health.ts';
 
 /** Returns such a leader for each of their shards. */
 export function findUnreadyLeaders(context: Context): ReadonlyMap<number, ObservedNode> {
@@ -40,6 +46,18 @@ function findUnreadyNodes(context: Context): readonly ObservedNode[] {
     const isRenewed = nowMs - renewTimeMs < nodeLeaseDurationSeconds * 1_000;
     return member !== undefined && podUid === pod.metadata.uid && isRenewed;
   });
+}
+
+/** Returns the names of those whose kubelet confirms that the process in the Lease still runs. */
+export function findStartingLeaders(context: Context): ReadonlyMap<number, string> {
+  const leaders = new Map<number, string>();
+  for (const [shard, node] of findUnreadyLeaders(context)) {
+    const { name, pod, lease } = node;
+    if (pod === undefined || isMarkedUnready(pod) || isOnLostHost(context, node)) continue;
+    const sinceMs = runningSinceMs(pod) ?? Number.POSITIVE_INFINITY;
+    if (sinceMs <= (lease?.content?.renewTimeMs ?? 0)) leaders.set(shard, name);
+  }
+  return leaders;
 }
 
 /** Returns the names of those on lost hosts. They never get ready, so their shards must move without that. */
