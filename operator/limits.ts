@@ -273,6 +273,8 @@ export const limits = {
    * shards has two thirds of this.
    */
   cachedObjectBytesMax: 256 * 1024,
+  /** The annotation that lists the labels and annotations from the spec. An object of that size has no more of them. */
+  metadataNamesJsonBound: { containersMax: 3, entriesMax: 16_384 },
   /** Size of other answers. The longest list has 1,024 Leases, and a full Secret has 1.4 MB. */
   answerBytesMax: { list: 6 * 1024 ** 2, object: 1.5 * 1024 ** 2 },
   /** Remembered objects with their hashes, for all clusters together. Most have a few kilobytes. */

@@ -2,7 +2,9 @@
  * Labels and annotations that the spec gives to pods and Services. Other controllers add their own ones. So an annotation
  * of the object lists the names from the spec, and the operator removes only those.
  */
+import { parseLimitedJson } from '@r-db/proto/parse-limited-json.ts';
 import { isObject, type JsonObject } from './canonical-json.ts';
+import { limits } from './limits.ts';
 import type { Texts } from './rdbcluster.ts';
 
 export interface GivenMetadata {
@@ -38,14 +40,9 @@ export function parseMetadataNames(text: string | undefined): {
   labels: string[];
   annotations: string[];
 } {
-  let names: JsonObject = {};
-  try {
-    const parsed: unknown = JSON.parse(text ?? '{}');
-    if (isObject(parsed)) names = parsed;
-  } catch {
-    // Somebody has edited the annotation. Remove nothing, because we don't know which names are
-    // ours.
-  }
+  const parsed = parseLimitedJson(text ?? '{}', limits.metadataNamesJsonBound);
+  // If somebody has damaged the annotation, remove nothing, because we don't know which names are ours.
+  const names: JsonObject = isObject(parsed) ? parsed : {};
   const of = (value: unknown): string[] =>
     Array.isArray(value) ? value.filter((name): name is string => typeof name === 'string') : [];
   return { labels: of(names['labels']), annotations: of(names['annotations']) };

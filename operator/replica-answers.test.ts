@@ -1,5 +1,6 @@
-import { shardsMax, storedNamesMax } from '@r-db/proto/limits.ts';
-import { formatReplicas } from '@r-db/proto/node-replicas.ts';
+import { inSyncIncarnationsMax, shardsMax, storedNamesMax } from '@r-db/proto/limits.ts';
+import { formatFigures, parseFigures } from '@r-db/proto/node-figures.ts';
+import { formatReplicas, parseReplicas } from '@r-db/proto/node-replicas.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { limits } from './limits.ts';
@@ -11,7 +12,8 @@ describe('the longest answer of a node about its replicas', () => {
     const replica = {
       ...{ shard: shardsMax, leading: false, leaseLost: false, epoch, generation },
       ...{ lastEpoch: epoch, lastSequence: sequence, revision: epoch, splitEpoch: epoch },
-      inSync: Array(10).fill(member),
+      ...{ firstSlot: 16_368, parent: shardsMax - 1, slots: 'Splitting' },
+      inSync: Array(inSyncIncarnationsMax).fill(member),
       storedCopy: Array(storedNamesMax).fill({ member, generation, epoch, sequence }),
     };
     const replicas = Array(shardsMax).fill(replica);
@@ -22,5 +24,17 @@ describe('the longest answer of a node about its replicas', () => {
       replicas,
     });
     expect(text.length).to.be.below(limits.replicasBytesMax);
+    expect(parseReplicas(text)?.replicas).to.have.length(shardsMax);
+  });
+});
+
+describe('the longest figures of a node', () => {
+  it('fit into the bound of the operator', () => {
+    const amount = 2 ** 34;
+    const shard = { shard: shardsMax, keys: amount, bytes: amount, operationsPerSecond: 1e6 / 3 };
+    const figures = { memoryUsed: 0.5, budgetBytes: amount, led: Array(shardsMax).fill(shard) };
+    const text = formatFigures(figures);
+    expect(text.length).to.be.below(limits.figuresBytesMax);
+    expect(parseFigures(text)).to.deep.equal(figures);
   });
 });

@@ -46,6 +46,21 @@ export const inSyncIncarnationsMax = 2 * assignmentNodesMax;
  */
 export const storedNamesMax = 8;
 
+/**
+ * A node's answer about its replicas. Each replica has an object with up to 16 fields, and two lists.
+ * Each stored name is an object with 4 fields. One more replica leaves room for the fields of the node.
+ */
+export const replicasJsonBound = {
+  containersMax: (shardsMax + 1) * (3 + storedNamesMax),
+  entriesMax: (shardsMax + 1) * (1 + 16 + inSyncIncarnationsMax + storedNamesMax * (1 + 4)),
+} as const;
+
+/** A node's figures. Each shard has an object with 4 fields, and a later version can add more. */
+export const figuresJsonBound = {
+  containersMax: shardsMax + 16,
+  entriesMax: shardsMax * 16,
+} as const;
+
 /** Characters of a node's name. It is a DNS label, like the names of StatefulSet pods. */
 export const nodeNameCharactersMax = 63;
 

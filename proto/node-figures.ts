@@ -3,7 +3,8 @@
  * the cluster's status, and plans moves and the number of nodes with them.
  */
 import { isRecord } from './lease-fields.ts';
-import { figureMax, shardsMax } from './limits.ts';
+import { figureMax, figuresJsonBound, shardsMax } from './limits.ts';
+import { parseLimitedJson } from './parse-limited-json.ts';
 
 export interface NodeFigures {
   /**
@@ -44,12 +45,7 @@ export function formatFigures(figures: NodeFigures): string {
 
 /** Parses the answer; undefined if it is invalid. */
 export function parseFigures(text: string): NodeFigures | undefined {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const json = parseLimitedJson(text, figuresJsonBound);
   if (!isRecord(json)) return undefined;
   const { memoryUsed, budgetBytes, cpuCores, splitsShards, isDiskFailing, isCutOff, led } = json;
   if (!isAmount(memoryUsed) || !Array.isArray(led) || led.length > shardsMax) return undefined;

@@ -6,7 +6,14 @@
 import type { StoredCopyName } from './choose-copy.ts';
 import { memberText } from './lease-content.ts';
 import { isRecord, type Member, memberOf } from './lease-fields.ts';
-import { inSyncIncarnationsMax, shardsMax, slotCount, storedNamesMax } from './limits.ts';
+import {
+  inSyncIncarnationsMax,
+  replicasJsonBound,
+  shardsMax,
+  slotCount,
+  storedNamesMax,
+} from './limits.ts';
+import { parseLimitedJson } from './parse-limited-json.ts';
 
 export interface ReplicaState {
   readonly shard: number;
@@ -71,7 +78,7 @@ export function formatReplicas({ replicas, ...node }: NodeReplicas): string {
 
 /** Parses the answer; undefined if it is invalid. */
 export function parseReplicas(text: string): NodeReplicas | undefined {
-  const json = jsonOf(text);
+  const json = parseLimitedJson(text, replicasJsonBound);
   if (!isRecord(json)) return undefined;
   const { node, incarnation, clusterId, minInSyncReplicas } = json;
   const replicas = listOf(json['replicas'], shardsMax, replicaOf);
@@ -150,11 +157,3 @@ function listOf<T>(
 
 const isCount = (value: unknown): value is number =>
   typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
-}
