@@ -8,6 +8,7 @@ import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-clust
 import { makeAuthority } from '@r-db/node/server/testing/make-certificate.ts';
 import { expect } from 'chai';
 import { after, before, describe, it } from 'mocha';
+import { exitCodes } from '../cli/exit-codes.ts';
 import { FakeSource, type FakeSourceOptions } from './testing/fake-source.ts';
 import { ImportTarget } from './testing/import-target.ts';
 
@@ -64,6 +65,15 @@ describe('the connection to a source', function () {
     expect(await importFrom(url.replace('//', '//:pw@'), trust)).to.contain('password in its URL');
     expect(await importFrom(url.replace('rediss', 'redis'))).to.contain('rediss://');
   });
+
+  for (const login of ['', ':pw@']) {
+    it(`reports no possible write if the source closes it at once, ${login ? 'with' : 'without'} a password`, async () => {
+      await using source = await startSource({ tls: issueFor('localhost') });
+      const url = urlOf(source).replace('rediss://', `redis://${login}`);
+      const { code } = await target.rdb(['import', url, '--cut-over', '--flush']);
+      expect(code).to.equal(exitCodes.unreachable);
+    });
+  }
 
   it('shows a certificate if the source requires one', async () => {
     const tls = { ...issueFor('localhost'), ca: authority.certificate, requestCert: true };

@@ -6,7 +6,8 @@ import { isUnknownIssuer } from '../tls-settings.ts';
 /** A connection to the source has failed. The message has one line, because the operator reports the last one. */
 export class SourceError extends RdbError {
   constructor(cause: RdbError, address: RedisAddress) {
-    super(cause.reason, '', { cause });
+    // The lost command was a login or a read, so nothing can have happened.
+    super(cause.reason === 'OUTCOME_UNKNOWN' ? 'UNAVAILABLE' : cause.reason, '', { cause });
     this.message = `${cause.message.trimEnd()}. ${adviceFor(cause, address)}`;
   }
 }
