@@ -240,7 +240,7 @@ async function openFile(
   } catch (error) {
     throw new UsageError(`can't read "${name}": ${(error as Error).message}`);
   }
-  throw new UsageError(`"${name}" must be an RDB file, such as dump.rdb`);
+  throw new UsageError(`"${name}" must be an RDB file, such as dump.rdb, or - for standard input`);
 }
 
 /** Connects to the cluster, and checks that the import can't damage other keys. */
