@@ -153,6 +153,18 @@ export const invalidClusters: readonly Row[] = [
     spec: { resources: { ...memory('1Gi'), requests: { memory: '512MB' } } },
     message: /spec\.resources\.requests\[memory\].*"512MB" is no amount/,
   },
+  ...(['requests', 'limits'] as const).flatMap((part) =>
+    [
+      { why: 'a mistyped resource', amounts: { memroy: '1Gi' }, message: /name of a resource is/ },
+      { why: 'a negative amount', amounts: { cpu: '-1' }, message: /must not be negative/ },
+    ].flatMap(({ why, amounts, message }) => {
+      const resources = { ...memory('1Gi'), [part]: { memory: '1Gi', ...amounts } };
+      return [
+        { why: `${why} in the ${part} of nodes`, spec: { resources }, message },
+        { why: `${why} in the ${part} of Jobs`, spec: { jobs: { resources } }, message },
+      ];
+    }),
+  ),
   {
     why: 'memory in thousandths of a byte',
     spec: { resources: memory('1024m') },

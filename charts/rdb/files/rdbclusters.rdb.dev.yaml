@@ -255,11 +255,20 @@ spec:
                         Reserved resources of a node. Default: the limits.
                       type: object
                       maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: >-
+                            self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.startsWith('hugepages-')
+                            || name.contains('/'))
+                          message: >-
+                            the name of a resource is cpu, memory, ephemeral-storage or hugepages-SIZE, or it has a
+                            domain, as in example.com/device
                       additionalProperties:
                         anyOf: [{type: integer}, {type: string}]
                         x-kubernetes-int-or-string: true
                         maxLength: 32
                         x-kubernetes-validations:
+                          - rule: "!string(self).startsWith('-')"
+                            message: an amount must not be negative
                           - rule: isQuantity(string(self))
                             message: >-
                               an amount is a number with or without a unit: memory in Mi or Gi (512Mi, not 512MB),
@@ -274,11 +283,20 @@ spec:
                         and at least 64Mi, because the logs count against it.
                       type: object
                       maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: >-
+                            self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.startsWith('hugepages-')
+                            || name.contains('/'))
+                          message: >-
+                            the name of a resource is cpu, memory, ephemeral-storage or hugepages-SIZE, or it has a
+                            domain, as in example.com/device
                       additionalProperties:
                         anyOf: [{type: integer}, {type: string}]
                         x-kubernetes-int-or-string: true
                         maxLength: 32
                         x-kubernetes-validations:
+                          - rule: "!string(self).startsWith('-')"
+                            message: an amount must not be negative
                           - rule: isQuantity(string(self))
                             message: >-
                               an amount is a number with or without a unit: memory in Mi or Gi (512Mi, not 512MB),
@@ -1800,11 +1818,20 @@ spec:
                             Reserved resources of a pod. Default: the limits.
                           type: object
                           maxProperties: 16
+                          x-kubernetes-validations:
+                            - rule: >-
+                                self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.startsWith('hugepages-')
+                                || name.contains('/'))
+                              message: >-
+                                the name of a resource is cpu, memory, ephemeral-storage or hugepages-SIZE, or it has a
+                                domain, as in example.com/device
                           additionalProperties:
                             anyOf: [{type: integer}, {type: string}]
                             x-kubernetes-int-or-string: true
                             maxLength: 32
                             x-kubernetes-validations:
+                              - rule: "!string(self).startsWith('-')"
+                                message: an amount must not be negative
                               - rule: isQuantity(string(self))
                                 message: >-
                                   an amount is a number with or without a unit: memory in Mi or Gi (512Mi, not 512MB),
@@ -1813,11 +1840,20 @@ spec:
                           description: Maximal resources of a pod.
                           type: object
                           maxProperties: 16
+                          x-kubernetes-validations:
+                            - rule: >-
+                                self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.startsWith('hugepages-')
+                                || name.contains('/'))
+                              message: >-
+                                the name of a resource is cpu, memory, ephemeral-storage or hugepages-SIZE, or it has a
+                                domain, as in example.com/device
                           additionalProperties:
                             anyOf: [{type: integer}, {type: string}]
                             x-kubernetes-int-or-string: true
                             maxLength: 32
                             x-kubernetes-validations:
+                              - rule: "!string(self).startsWith('-')"
+                                message: an amount must not be negative
                               - rule: isQuantity(string(self))
                                 message: >-
                                   an amount is a number with or without a unit: memory in Mi or Gi (512Mi, not 512MB),
