@@ -26,6 +26,9 @@ export const retryMs = 500;
 /** How long a backup waits while another one reads a shard. */
 export const turnMsMax = 3_600_000;
 
+/** The manifest has about 220 bytes for each of up to 1,024 shards. */
+export const manifestBytesMax = MiB;
+
 /** An incomplete backup can still be in progress for this time. Then nobody deletes its files. */
 export const incompleteMs = 86_400_000;
 
@@ -43,6 +46,11 @@ export const connectMs = 10_000;
 
 /** Parts of a long object in S3: at least 5 MiB, and at most 10,000. Each shard in progress has one in memory. */
 export const s3PartBytes = 16 * MiB;
+/** A list in S3. A thousand backups of 256 shards fit. More: an endless list takes more memory before it fails. */
+export const s3ListObjectsMax = 500_000;
+export const s3ListBytesMax = 256 * MiB;
+/** Characters of a store's own message that an error repeats. */
+export const s3MessageCharactersMax = 500;
 /** How often a request is sent while the store fails, and the time for each attempt. */
 export const s3AttemptsMax = 6;
 export const s3TimeoutMs = 300_000;

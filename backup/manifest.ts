@@ -6,6 +6,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { slotCount } from '@r-db/proto/limits.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { BackupError } from './errors.ts';
+import { manifestBytesMax } from './limits.ts';
+import { readUpTo } from './read-up-to.ts';
 
 export interface ShardObject {
   readonly shard: number;
@@ -166,9 +168,9 @@ async function readJson(
   store: BackupStore,
   name: string,
 ): Promise<Manifest & { readonly signature?: string }> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of store.read(name)) chunks.push(chunk);
-  const manifest: unknown = JSON.parse(Buffer.concat(chunks).toString());
+  const content = await readUpTo(store.read(name), manifestBytesMax);
+  if (content === undefined) throw new SyntaxError(`${name} is too long`);
+  const manifest: unknown = JSON.parse(content.toString());
   if (!(manifest instanceof Object)) throw new SyntaxError(`${name} contains no object`);
   return manifest as Manifest;
 }

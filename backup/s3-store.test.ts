@@ -20,6 +20,7 @@ import { readArguments } from './backup-options.ts';
 import { MissingObjectError } from './backup-store.ts';
 import { s3PartBytes } from './limits.ts';
 import { S3Store } from './s3-store.ts';
+import { serveStore } from './testing/serve-store.ts';
 
 /** The part of the test server that is used here. It has no types. */
 interface TestServer {
@@ -133,18 +134,11 @@ describe('the S3 store', function () {
   });
 
   /** Starts a server whose status and text for each request come from `answerTo`. */
-  async function startStore(answerTo: (request: IncomingMessage) => Answer) {
-    const fake = createServer((request, response) => {
+  const startStore = (answerTo: (request: IncomingMessage) => Answer) =>
+    serveStore((request, response) => {
       const [status, text, headers] = answerTo(request);
       request.resume().on('end', () => response.writeHead(status, headers).end(text));
-    }).listen(0, '127.0.0.1');
-    await once(fake, 'listening');
-    const { port } = fake.address() as AddressInfo;
-    return {
-      store: new S3Store({ ...options, endpoint: `http://127.0.0.1:${port}` }),
-      [Symbol.dispose]: () => fake.close().closeAllConnections(),
-    };
-  }
+    });
   const errorOf = (code: string): string => `<Error><Code>${code}</Code></Error>`;
 
   it('accepts that an object to delete is missing, but not its bucket', async () => {

@@ -5,7 +5,15 @@ import { AwsClient } from 'aws4fetch';
 import { avoidHttp2 } from './avoid-http2.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { BackupError } from './errors.ts';
-import { s3AttemptsMax, s3PartBytes, s3TimeoutMs } from './limits.ts';
+import {
+  s3AttemptsMax,
+  s3ListBytesMax,
+  s3ListObjectsMax,
+  s3MessageCharactersMax,
+  s3PartBytes,
+  s3TimeoutMs,
+} from './limits.ts';
+import { readUpTo } from './read-up-to.ts';
 
 export interface S3Options {
   readonly bucket: string;
@@ -36,6 +44,9 @@ interface S3Answer {
   readonly headers: Headers;
   readonly content: Buffer;
 }
+
+/** A URL resolves the segments `.` and `..`, so a request for such a key would reach another object. */
+const dotSegment = /(?:^|\/)\.\.?(?:\/|$)/;
 
 export class S3Store implements BackupStore {
   readonly name: string;
@@ -106,6 +117,7 @@ export class S3Store implements BackupStore {
     const prefix = this.#keyOf('');
     const names: string[] = [];
     let token: string | undefined;
+    let bytes = 0;
     do {
       const query = {
         'list-type': '2',
@@ -114,7 +126,15 @@ export class S3Store implements BackupStore {
       };
       const result = 'ListBucketResult';
       const text = String((await this.#send({ method: 'GET', key: '', query, result })).content);
-      names.push(...textsOf(text, 'Key').map((key) => key.slice(prefix.length)));
+      for (const key of textsOf(text, 'Key')) {
+        if (key.startsWith(prefix) && !dotSegment.test(key)) names.push(key.slice(prefix.length));
+      }
+      bytes += text.length;
+      if (names.length > s3ListObjectsMax || bytes > s3ListBytesMax) {
+        throw new BackupError(
+          `${this.name} has too many objects to list them: delete some, or use another folder`,
+        );
+      }
       const [next] = textsOf(text, 'NextContinuationToken');
       if (next && next === token) throw new BackupError(`${this.name} repeats a page of its list`);
       token = next;
@@ -166,6 +186,11 @@ export class S3Store implements BackupStore {
         .fetch(url, { method, headers, signal, ...content, ...avoidHttp2() })
         .then((response) => readAnswer(response, { method, result }))
         .catch((error: Error) => error);
+      if (answer === undefined) {
+        throw new BackupError(
+          `${this.name} sends more than ${s3PartBytes / 2 ** 20} MiB in one answer: use a store that supports ranges`,
+        );
+      }
       const hasAnswer = !(answer instanceof Error);
       if (hasAnswer && answer.status < 300) return answer;
       if (!hasAnswer && isUnknownIssuer(answer.cause)) {
@@ -177,7 +202,7 @@ export class S3Store implements BackupStore {
         if (hasAnswer) throw this.#refused(answer.status, String(answer.content));
         const { message, cause } = answer;
         const why = cause instanceof Error ? cause.message : message;
-        throw new BackupError(`${this.name} doesn't answer: ${why}`);
+        throw new BackupError(`${this.name} doesn't answer: ${quoteMessage(why)}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** attempt));
     }
@@ -187,17 +212,30 @@ export class S3Store implements BackupStore {
     const [code = `status ${status}`] = textsOf(text, 'Code');
     if (code === 'NoSuchKey') return new MissingObjectError(`an object is missing in ${this.name}`);
     const [message = ''] = textsOf(text, 'Message');
-    return new BackupError(`${this.name} refuses the request: ${code} ${message}`.trim());
+    return new BackupError(
+      `${this.name} refuses the request: ${quoteMessage(`${code} ${message}`)}`,
+    );
   }
 }
 
-/** Throws if the transfer breaks, or if a successful answer contains an error or lacks the end of its `result`. */
+/** Makes a text of the store safe for a terminal, and for the one line that the operator reports. */
+const quoteMessage = (text: string): string =>
+  text
+    .slice(0, s3MessageCharactersMax)
+    .replace(/\p{Cc}/gu, ' ')
+    .trim();
+
+/**
+ * Returns undefined if the answer is longer than a part. Throws if the transfer breaks, or if a successful
+ * answer contains an error or lacks the end of its `result`.
+ */
 async function readAnswer(
   response: Response,
   { method, result }: { readonly method: string; readonly result: string | undefined },
-): Promise<S3Answer> {
-  const { ok, status, headers } = response;
-  const content = Buffer.from(await response.arrayBuffer());
+): Promise<S3Answer | undefined> {
+  const { ok, status, headers, body } = response;
+  const content = await readUpTo(body ?? [], s3PartBytes);
+  if (content === undefined) return undefined;
   const isIncomplete = result !== undefined && !content.includes(`</${result}>`);
   if (ok && (isIncomplete || (method === 'PUT' && content.includes('<Error>')))) {
     const [code = `the ${result ?? 'answer'} is incomplete`] = textsOf(String(content), 'Code');
