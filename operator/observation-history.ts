@@ -50,6 +50,7 @@ export class ObservationHistory {
   readonly #claimedEnds = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
+  readonly #readers = new Map<string, { readonly incarnation: string; readonly count: number }>();
   readonly #refusals = new Map<string, Refusals>();
   readonly #failedRemovals = new Map<string, FailedRemoval>();
   readonly #peerSecrets = new Map<string, PeerSecret>();
@@ -230,6 +231,20 @@ export class ObservationHistory {
 
   findFailedRemoval(clusterUid: string): FailedRemoval | undefined {
     return this.#failedRemovals.get(clusterUid);
+  }
+
+  /** Records a process that reads the volume of this subject. Undefined records that one has read all of it. */
+  recordReader(subject: string, incarnation: string | undefined): void {
+    const before = this.#readers.get(subject);
+    if (incarnation === undefined) this.#readers.delete(subject);
+    else if (before?.incarnation !== incarnation) {
+      setBounded(this.#readers, subject, { incarnation, count: (before?.count ?? 0) + 1 });
+    }
+  }
+
+  /** Returns how many processes in a row have begun to read that volume. */
+  countReaders(subject: string): number {
+    return this.#readers.get(subject)?.count ?? 0;
   }
 
   /** Calls a costly check once for each input, which must be JSON. The check must be a pure function with its own name. */

@@ -32,3 +32,48 @@ describe('shards with a member that still reads its volume', () => {
     });
   }
 });
+
+describe('shards whose members lack copies, while a node reads its volume', () => {
+  /** `emptied`: the nodes with a new volume. `demo-2` never ends its reading, and `nextIncarnation` names its process. */
+  async function loseVolumes(world: World, emptied: string[], nextIncarnation?: () => string) {
+    world.create({ replicationFactor: 3, persistence });
+    await world.settle();
+    for (const node of ['demo-0', 'demo-1', 'demo-2']) world.kubernetes.restartContainer(node);
+    const { tools } = world;
+    const fetchReplicas: typeof tools.fetchReplicas = async (target) => {
+      const answer = await tools.fetchReplicas(target);
+      if (answer === undefined) return undefined;
+      if (emptied.includes(target.node)) {
+        return { ...answer, replicas: answer.replicas.map((one) => ({ ...one, storedCopy: [] })) };
+      }
+      if (target.node !== 'demo-2') return answer;
+      const replicas = answer.replicas.map(({ storedCopy: _, ...one }) => one);
+      return { ...answer, replicas, incarnation: nextIncarnation?.() ?? answer.incarnation };
+    };
+    world.tools = { ...tools, fetchReplicas };
+  }
+
+  const cases = [
+    { emptied: ['demo-1'], event: 'ShardsRecovered' },
+    { emptied: ['demo-0', 'demo-1'], event: 'ShardsReset' },
+  ];
+  for (const { emptied, event } of cases) {
+    it(`wait for it despite an accepted loss, with new volumes in ${emptied}`, async () => {
+      await using world = await World.start();
+      await loseVolumes(world, emptied);
+      world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+      await world.passMinutes(15);
+      expect(world.eventReasons()).not.to.include(event);
+    });
+
+    it(`continue after an accepted loss if it crashes at each attempt, with new volumes in ${emptied}`, async () => {
+      await using world = await World.start();
+      await loseVolumes(world, emptied, () => world.offsetMs.toString(16).padStart(16, '0'));
+      await world.passMinutes(12);
+      expect(world.eventReasons()).not.to.include(event);
+      world.annotate({ [annotations.acceptDataLoss]: '0-5' });
+      await world.passMinutes(2);
+      expect(world.eventReasons()).to.include(event);
+    });
+  }
+});
