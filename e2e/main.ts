@@ -25,6 +25,7 @@ import {
   readFigures,
   withFigures,
 } from './history/report.ts';
+import { findDefaultLibraryFolder } from './image/base.ts';
 import { productName } from './image/product.ts';
 import { runTestFiles } from './run-test-files.ts';
 import type { TestEnvironment } from './support/environment.ts';
@@ -133,7 +134,10 @@ async function main(): Promise<number> {
 /** Lets another checkout make its image. */
 async function imageOf(other: string, folder: string): Promise<Image> {
   const archive = join(folder, 'earlier.tar');
-  await runCommand(['npm', 'run', 'image', '--', '--output', archive], { directory: other });
+  // Version 0.1 keeps the path of each library. Its pods would not find one from the folder of another compiler.
+  const environment = { ...process.env, LD_LIBRARY_PATH: await findDefaultLibraryFolder() };
+  const command = ['npm', 'run', 'image', '--', '--output', archive];
+  await runCommand(command, { directory: other, environment });
   return { name: productName(other), archive, id: hashOf(readFileSync(archive)) };
 }
 

@@ -48,13 +48,21 @@ export async function baseLayer(layout: Layout): Promise<Base> {
  * its default folders, such as that of the C library. The program names the loader by its path.
  */
 export function placeLibraries(libraries: readonly string[]): ReadonlyMap<string, string> {
-  const libc = libraries.find((path) => basename(path).startsWith('libc.so'));
+  const libc = libraries.find(isLibc);
   const placeOf = (path: string): string =>
     libc === undefined || basename(path).startsWith('ld-')
       ? path
       : join(dirname(libc), basename(path));
   return new Map(libraries.map((path) => [path, placeOf(path)]));
 }
+
+/** Returns the folder of this machine's C library, which a loader also searches without `ld.so.cache`. */
+export async function findDefaultLibraryFolder(): Promise<string | undefined> {
+  const libc = (await librariesOf(process.execPath)).find(isLibc);
+  return libc && dirname(libc);
+}
+
+const isLibc = (path: string): boolean => basename(path).startsWith('libc.so');
 
 /** The pods can use any user ID. This one has a name. */
 const accounts = 'root:x:0:0::/:/sbin/nologin\nrdb:x:65532:65532::/:/sbin/nologin\n';
