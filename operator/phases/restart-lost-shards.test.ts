@@ -48,6 +48,17 @@ describe('total loss of shards', () => {
     await world.settle();
   }
 
+  it('moves shards that have restarted empty to other nodes, if their own one stays away', async () => {
+    world.create();
+    await world.settle();
+    world.kubernetes.broken.add('demo-1');
+    endPod('demo-1');
+    await world.passMinutes(3);
+    expect(world.listInSync().flat()).to.have.length(6).and.not.to.include('demo-1');
+    expect(world.listInSync().flat()).not.to.include('');
+    expect(world.condition('Available')?.status).to.equal('True');
+  });
+
   it('starts the next generation at once after a restart of the container', async () => {
     world.create();
     await world.settle();

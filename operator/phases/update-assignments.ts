@@ -12,7 +12,7 @@ import { limits } from '../limits.ts';
 import { ApiError, eachBounded } from '../object-api.ts';
 import type { ShardLease } from '../observe-cluster.ts';
 import { isEquivalent, nextAssignment } from '../plan/assignment-steps.ts';
-import { toPlanNodes, withAssignment } from '../plan/current-assignments.ts';
+import { awayNodes, isFree, toPlanNodes, withAssignment } from '../plan/current-assignments.ts';
 import { isNodeNeeded } from '../plan/remaining-nodes.ts';
 import { type Copies, copiesOf } from '../plan/serving-copies.ts';
 import { findLeadersOnLostHosts } from '../plan/unready-leaders.ts';
@@ -89,6 +89,7 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
   const plan = wantedPlacement(context).assignments;
   const onLostHosts = findLeadersOnLostHosts(context);
   const nodes = new Set(observed.nodes.map(({ name }) => name));
+  const present = nodes.difference(awayNodes(context));
   return [...observed.shards].flatMap(([number, shard]): AssignmentChange[] => {
     const planned = plan[number] ?? [];
     const remembered = tools.history.lastKnownShard(cluster.metadata.uid, number)?.assignment;
@@ -98,7 +99,7 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
     const { assignment: current } = content;
     const { leader = onLostHosts.get(number), inSync } = copiesOf(observed)(number);
     const copies = { leader, inSync };
-    const assignment = mayChangeAssignment(shard, content, copies, nodes)
+    const assignment = mayChangeAssignment(shard, content, copies, present)
       ? nextAssignment({ current, planned, copies, nodes })
       : current;
     const unread = shard.content === undefined;
@@ -109,17 +110,16 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
 
 /**
  * The first node of the assignment takes a free Lease. So the assignment of a free shard may change
- * only if nobody ever led it, or if that node does not exist.
+ * only if nobody ever led it, or if that node is away or does not exist.
  */
 function mayChangeAssignment(
   { content: readable }: ShardLease,
-  { inSync, leader, assignment, epoch }: ShardLeaseContent,
+  content: ShardLeaseContent,
   copies: Copies,
-  nodes: ReadonlySet<string>,
+  present: ReadonlySet<string>,
 ): boolean {
   if (copies.leader !== undefined || readable === undefined) return true;
-  const isFree = leader === undefined && inSync.length === 0;
-  return isFree && (epoch === 0 || !nodes.has(assignment[0] ?? ''));
+  return isFree(content) && (content.epoch === 0 || !present.has(content.assignment[0] ?? ''));
 }
 
 function assignmentProblem(

@@ -104,9 +104,14 @@ export function withAssignment(
   return { ...content, assignment: [...new Set(holders)] };
 }
 
+/** True if the next leader begins with empty data: the shard is new, or has restarted after a loss. */
+export function isFree({ leader, inSync }: ShardLeaseContent): boolean {
+  return leader === undefined && inSync.length === 0;
+}
+
 /** True if the shard never had a leader. So no node has data of it. */
-export function wasNeverLed({ leader, inSync, epoch }: ShardLeaseContent): boolean {
-  return leader === undefined && inSync.length === 0 && epoch === 0;
+export function wasNeverLed(content: ShardLeaseContent): boolean {
+  return isFree(content) && content.epoch === 0;
 }
 
 interface CurrentOptions {
@@ -125,7 +130,7 @@ function currentAssignmentOf(
   // their copies.
   const there = nodes.filter(({ state }) => state === 'Serving').map(({ name }) => name);
   const own = assignment.filter((name) => there.includes(name));
-  const mayMove = isNew || wasNeverLed(content);
+  const mayMove = isNew || isFree(content);
   if (mayMove && own.length < minInSyncReplicas && there.length >= minInSyncReplicas) {
     return { assignment: own, leader: leader?.node, inSync };
   }

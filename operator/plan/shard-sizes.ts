@@ -4,7 +4,7 @@
  */
 import type { Observed } from '../observe-cluster.ts';
 import type { Figures, ShardLoad } from '../reconcile-context.ts';
-import { wasNeverLed } from './current-assignments.ts';
+import { isFree } from './current-assignments.ts';
 
 /** Returns the bytes of each shard: as reported, else as before, else the average of the others. */
 export function estimateShardBytes(
@@ -20,7 +20,7 @@ export function estimateShardBytes(
   const total = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
   const average = sizes.size === 0 ? undefined : Math.ceil(total / sizes.size);
   for (const [shard, { content }] of shards) {
-    if (sizes.has(shard) || (content !== undefined && wasNeverLed(content))) continue;
+    if (sizes.has(shard) || (content !== undefined && isFree(content))) continue;
     const bytes = before?.estimatedBytes?.get(shard) ?? average;
     if (bytes !== undefined) sizes.set(shard, bytes);
   }
