@@ -80,6 +80,7 @@ export interface ContainerStatus {
 export interface Exit {
   readonly reason?: string;
   readonly exitCode?: number;
+  readonly finishedAt?: string;
   /** What it has written into its termination log, or the last lines of its log. */
   readonly message?: string;
 }

@@ -189,6 +189,10 @@ export interface Findings {
   readonly missingVolumes: Set<string>;
   /** Lost shards that still wait for the volumes of their members. */
   readonly awaitedVolumes: Map<number, AwaitedVolumes>;
+  /** Shards without a Lease that only wait for nodes whose pods have vanished some time ago. */
+  readonly awaitingVanished: Set<number>;
+  /** Nodes whose processes repeatedly end before they have read their volumes. */
+  readonly failingReaders: Set<string>;
   /** Shards whose Lease is older than one that a node has seen. */
   readonly outdatedShards: Set<number>;
   /** Shards that seem lost, although a member of their in-sync set answers. */
@@ -242,6 +246,8 @@ export function newFindings(): Findings {
     blockedCopies: new Map(),
     missingVolumes: new Set(),
     awaitedVolumes: new Map(),
+    awaitingVanished: new Set(),
+    failingReaders: new Set(),
     outdatedShards: new Set(),
     livingShards: new Set(),
     silentNodes: new Set(),

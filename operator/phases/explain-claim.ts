@@ -1,6 +1,7 @@
 /** Explains why a pod can't start because of its volume. */
 import { damagedVolumeAdvice } from '@r-db/proto/damaged-volume.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
+import { isFree, wasNeverLed } from '../plan/current-assignments.ts';
 import { conditionOf } from '../plan/pod-health.ts';
 import { copiesOf } from '../plan/serving-copies.ts';
 import { findStartingLeaders } from '../plan/unready-leaders.ts';
@@ -33,34 +34,46 @@ export async function explainClaim(context: Context, pod: Pod): Promise<string |
   }
   if (conditionOf(pod, 'PodScheduled')?.message?.includes(otherHosts) !== true) return undefined;
   const where = `the volume of ${name} is on a host that can't run the pod. Uncordon or bring back this host`;
-  if (!isServedByOthers(context, node)) {
+  const need = judgeNeed(context, node);
+  if (need === 'needed') {
     return `${where}, because the volume can have the only copy of some shards`;
   }
-  return `${where}. Other nodes have the data. If the host is gone for good and another one can run the pod, start with a new volume: ${renewal}`;
+  const why = need === 'copied' ? 'Other nodes have the data' : 'No shard needs it any more';
+  return `${where}. ${why}. If the host is gone for good and another one can run the pod, start with a new volume: ${renewal}`;
 }
 
 /** A node with a damaged volume gives advice about its folder, which nobody can reach in a pod that crashes. */
 export function adviseOnDamage(context: Context, pod: Pod, fault: string): string {
   if (!fault.includes(damagedVolumeAdvice)) return fault;
-  const advice = isServedByOthers(context, pod.metadata.name)
-    ? `Start with a new volume, because other nodes have the data: ${renewalCommand(pod)}`
-    : 'Keep the volume, because it can have the only copy of some shards';
+  const need = judgeNeed(context, pod.metadata.name);
+  const why = need === 'copied' ? 'other nodes have the data' : 'no shard needs this one any more';
+  const advice =
+    need === 'needed'
+      ? 'Keep the volume, because it can have the only copy of some shards'
+      : `Start with a new volume, because ${why}: ${renewalCommand(pod)}`;
   return `${fault.replace(`. ${damagedVolumeAdvice}`, '')}. ${advice}`;
 }
 
 /**
- * True if every shard has a serving copy that stays on another node. Otherwise the volume of this node can have the best
- * copy of a shard, even if it has left the in-sync set. A starting leader counts, because it can wait for this very node.
+ * `copied`: every shard has a serving copy that stays on another node. `given up`: the remaining shards have restarted empty.
+ * Otherwise the volume of this node can have the best copy of a shard, even if it has left the in-sync set.
+ * A starting leader counts, because it can wait for this very node.
  */
-function isServedByOthers(context: Context, node: string): boolean {
+function judgeNeed(context: Context, node: string): 'copied' | 'given up' | 'needed' {
   const { observed } = context;
   const copies = copiesOf(observed);
   const leaders = findStartingLeaders(context);
-  return Array.from({ length: observed.shardCount }, (_, shard) => shard).every((shard) => {
-    const serves = (one: string) => copies(shard).inSync.has(one) || leaders.get(shard) === one;
-    const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
-    return assignment.some((one) => one !== node && serves(one));
-  });
+  const unserved = Array.from({ length: observed.shardCount }, (_, shard) => shard).filter(
+    (shard) => {
+      const serves = (one: string) => copies(shard).inSync.has(one) || leaders.get(shard) === one;
+      const assignment = observed.shards.get(shard)?.content?.assignment ?? [];
+      return !assignment.some((one) => one !== node && serves(one));
+    },
+  );
+  if (unserved.length === 0) return 'copied';
+  const contents = unserved.map((shard) => observed.shards.get(shard)?.content);
+  const isGivenUp = contents.every((one) => one !== undefined && isFree(one) && !wasNeverLed(one));
+  return isGivenUp ? 'given up' : 'needed';
 }
 
 function renewalCommand({ metadata: { name, namespace } }: Pod): string {

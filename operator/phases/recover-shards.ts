@@ -19,7 +19,7 @@ import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
 import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
-import { findFailingReaders, findReadingNodes } from '../plan/reading-nodes.ts';
+import { findReadingNodes, recordFailingReaders } from '../plan/reading-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { reloadLoss, writeShard } from './reload-loss.ts';
@@ -34,7 +34,6 @@ interface Recovered {
 interface VolumeReports {
   readonly answers: readonly NodeReplicas[];
   readonly reading: ReadonlySet<string>;
-  readonly failingReaders: ReadonlySet<string>;
   /** By node: milliseconds since the number of shards that it has read from its volume changed. No answer counts as 0 shards. */
   readonly unchangedMs: ReadonlyMap<string, number>;
 }
@@ -51,9 +50,9 @@ export async function recoverShards(context: Context): Promise<void> {
   });
   if (answers.length === 0) restartVolumeWaits(context);
   const reading = findReadingNodes(context, answers);
-  const failingReaders = findFailingReaders(context, answers);
+  recordFailingReaders(context, answers);
   const unchangedMs = measureReports(context, answers);
-  const reports = { answers, reading, failingReaders, unchangedMs };
+  const reports = { answers, reading, unchangedMs };
   const recovered: Recovered[] = [];
   await eachBounded(losses, limits.requestsAtOnce, async (loss) => {
     if (findings.livingShards.has(loss.shard) || findings.answeringEligible.has(loss.shard)) return;
@@ -111,9 +110,9 @@ function measureReports(context: Context, answers: readonly NodeReplicas[]): Map
 function planShard(
   context: Context,
   loss: Loss,
-  { answers, reading, failingReaders, unchangedMs }: VolumeReports,
+  { answers, reading, unchangedMs }: VolumeReports,
 ): Recovery {
-  const { observed, acceptance, cluster, tools, nowMs } = context;
+  const { observed, acceptance, cluster, tools, findings, nowMs } = context;
   const content = observed.shards.get(loss.shard)?.content;
   if (content === undefined) return { kind: 'wait', forMs: 0 };
   const copies = new Map<string, readonly StoredCopyName[]>();
@@ -140,7 +139,7 @@ function planShard(
   const isAccepted = acceptance.shards.has(loss.shard);
   // A crash loop reads forever. Only a person can give it up, because its next attempt can succeed.
   const isAwaited = (node: string) =>
-    reading.has(node) && !(isAccepted && failingReaders.has(node));
+    reading.has(node) && !(isAccepted && findings.failingReaders.has(node));
   const silentMs = new Map(
     silent.map(([node, forMs]) => [node, isAwaited(node) ? 0 : Math.min(forMs, lossMs)]),
   );

@@ -23,13 +23,13 @@ import {
   type RecreatedLeaseInput,
 } from '../plan/plan-recreated-lease.ts';
 import { planStoredLease } from '../plan/plan-stored-lease.ts';
-import { cannotStartNode, mayRun } from '../plan/pod-health.ts';
-import { findReadingNodes } from '../plan/reading-nodes.ts';
+import { cannotStartNode, hasCrashedAfter, mayRun } from '../plan/pod-health.ts';
+import { recordFailingReaders } from '../plan/reading-nodes.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
-import { usesVolume } from '../specs/volumes.ts';
+import { awaitsOtherVolumes, isWaitingForVolumes } from './await-volumes.ts';
 import { restartVolumeWaits } from './recover-shards.ts';
 import { saveKnownSplits } from './split-shards.ts';
 
@@ -47,6 +47,8 @@ export async function recreateLeases(context: Context): Promise<void> {
   });
   if (await learnSplits(context, [...answers.values()])) return;
   if (isStored && answers.values().every((one) => one === undefined)) restartVolumeWaits(context);
+  const replies = [...answers.values()].filter((reply) => reply !== undefined);
+  if (isStored) recordFailingReaders(context, replies);
   const plan = wantedPlacement(context).assignments;
   // A new node must know all later shards before it creates a copy (rule: range-from-old-leases).
   const hasSplits = observed.splits.length > 0;
@@ -61,8 +63,11 @@ export async function recreateLeases(context: Context): Promise<void> {
         (reportsCopy(answers.get(node.name), shard) || !hasNoCopy(context, node, shard)),
     );
     for (const { name } of missing) findings.unansweredNodes.add(name);
-    if (missing.length > 0) return;
-    await recreateLease(context, shard, plan[shard] ?? [], [...answers.values()], mayCreate);
+    if (missing.length === 0) {
+      await recreateLease(context, shard, plan[shard] ?? [], [...answers.values()], mayCreate);
+    } else if (missing.every((node) => hasVanishedLongAgo(context, node))) {
+      findings.awaitingVanished.add(shard);
+    }
   });
   if (findings.shardsWithoutLease.size > 0) requestRecheck(findings, limits.failoverSettledMs);
 }
@@ -132,15 +137,22 @@ function hasNoCopy(
   node: ObservedNode,
   shard: number,
 ): boolean {
-  const member = node.lease?.content?.member;
+  const { member, podUid, renewTimeMs = Number.POSITIVE_INFINITY } = node.lease?.content ?? {};
   if (member === undefined) {
     // Such a pod has no process, and may never answer.
     return node.pod?.spec?.nodeName === undefined || cannotStartNode(node.pod);
   }
+  if (podUid === node.pod?.metadata.uid && hasCrashedAfter(node.pod, renewTimeMs)) return true;
   const state = memberState(member, observed, { history: tools.history, nowMs });
   if (state.kind !== 'vanished') return state.kind === 'gone';
   if (acceptance.shards.has(shard)) return true;
   return resolved.totalLoss === 'Reset' && state.sinceMs + limits.vanishedMs <= nowMs;
+}
+
+function hasVanishedLongAgo({ tools, observed, nowMs }: Context, { lease }: ObservedNode): boolean {
+  const member = lease?.content?.member;
+  const state = member && memberState(member, observed, { history: tools.history, nowMs });
+  return state?.kind === 'vanished' && state.sinceMs + limits.volumesMs <= nowMs;
 }
 
 async function recreateLease(
@@ -246,86 +258,6 @@ function planWithVolumes(
   if (isWaitingForVolumes(context, { shard, answers, awaited })) return undefined;
   if (isSetKnown && awaitsOtherVolumes(context, shard, answers)) return undefined;
   return stored.inSync.length === 0 ? inMemory : { ...inMemory, ...stored };
-}
-
-/**
- * The known set can come from a restored Lease, and only the volume of a later member shows that. The epoch of the new
- * Lease would hide it for good (rule: recover-by-old-lease).
- */
-function awaitsOtherVolumes(context: Context, shard: number, answers: readonly Holder[]): boolean {
-  const { observed, acceptance, findings } = context;
-  const names = listUnreadVolumes(observed.nodes, answers);
-  const waitedMs = measureWaitMs(context, { shard, kind: 'other volumes', names });
-  if (names.length === 0 || acceptance.shards.has(shard)) return false;
-  if (!isAnyReading(context, names, answers) && waitedMs >= limits.copiesMs) return false;
-  for (const name of names) findings.unansweredNodes.add(name);
-  return true;
-}
-
-interface VolumeWait {
-  readonly shard: number;
-  readonly kind: 'volumes' | 'other volumes';
-  /** The nodes whose volumes are not read yet. */
-  readonly names: readonly string[];
-}
-
-/** The wait begins again when its nodes or the policy change. */
-function measureWaitMs(context: Context, { shard, kind, names }: VolumeWait): number {
-  const { cluster, tools, nowMs } = context;
-  // The Lease can be deleted several times, and each new one has a higher epoch.
-  const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
-  const subject = `${cluster.metadata.uid}/${shard} ${kind} without a Lease`;
-  const state = `${epoch} ${policyForLoss(context)} lacks ${names}`;
-  return nowMs - tools.history.unchangedSinceMs(subject, state, nowMs);
-}
-
-const listUnreadVolumes = (nodes: readonly ObservedNode[], answers: readonly Holder[]): string[] =>
-  nodes
-    .filter(({ pod }) => pod === undefined || usesVolume(pod.spec))
-    .map(({ name }) => name)
-    .filter((name) => !answers.some((one) => one.member.node === name && one.replica.storedCopy));
-
-function isAnyReading(
-  context: Context,
-  names: readonly string[],
-  answers: readonly Holder[],
-): boolean {
-  const reports = answers.map(({ member, replica }) => ({
-    node: member.node,
-    replicas: [replica],
-  }));
-  const reading = findReadingNodes(context, reports);
-  return names.some((name) => reading.has(name));
-}
-
-/** True if the volume of a node is not read yet, unless a person or `totalLoss` gives it up. */
-function isWaitingForVolumes(
-  context: Context,
-  {
-    shard,
-    answers,
-    awaited,
-  }: {
-    readonly shard: number;
-    readonly answers: readonly Holder[];
-    readonly awaited: readonly ObservedNode[];
-  },
-): boolean {
-  const { acceptance, findings } = context;
-  if (acceptance.shards.has(shard)) return false;
-  const names = listUnreadVolumes(awaited, answers);
-  const waitedMs = measureWaitMs(context, { shard, kind: 'volumes', names });
-  const totalLoss = policyForLoss(context);
-  if (names.length === 0) return false;
-  const isReading = isAnyReading(context, names, answers);
-  if (waitedMs >= limits.volumesMs && !isReading) {
-    if (totalLoss === 'Reset') return false;
-    findings.lostShards.add(shard);
-    findings.heldShards.add(shard);
-    for (const name of names) findings.missingVolumes.add(name);
-  }
-  for (const name of names) findings.unansweredNodes.add(name);
-  return true;
 }
 
 /**

@@ -64,6 +64,7 @@ describe('shards whose members lack copies, while a node reads its volume', () =
       world.annotate({ [annotations.acceptDataLoss]: '0-5' });
       await world.passMinutes(15);
       expect(world.eventReasons()).not.to.include(event);
+      expect(world.condition('Progressing')?.message).not.to.contain('kubectl');
     });
 
     it(`continue after an accepted loss if it crashes at each attempt, with new volumes in ${emptied}`, async () => {
@@ -71,6 +72,9 @@ describe('shards whose members lack copies, while a node reads its volume', () =
       await loseVolumes(world, emptied, () => world.offsetMs.toString(16).padStart(16, '0'));
       await world.passMinutes(12);
       expect(world.eventReasons()).not.to.include(event);
+      expect(world.condition('Progressing')?.message)
+        .to.contain('Each attempt of demo-2 to read its volume fails')
+        .and.to.contain(`${annotations.acceptDataLoss}=0-5`);
       world.annotate({ [annotations.acceptDataLoss]: '0-5' });
       await world.passMinutes(2);
       expect(world.eventReasons()).to.include(event);

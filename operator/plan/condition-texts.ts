@@ -69,6 +69,18 @@ export function outdatedLeasesText({ findings, cluster }: Context): string {
   );
 }
 
+export function leasesText(context: Context): string {
+  const { shardsWithoutLease, unansweredNodes, awaitingVanished } = context.findings;
+  const waits =
+    unansweredNodes.size === 0 ? '' : `, waiting for ${namesText([...unansweredNodes])}`;
+  const text = `The Leases of shards ${rangesText([...shardsWithoutLease])} were deleted${waits}`;
+  if (awaitingVanished.size === 0) return text;
+  return (
+    `${text}. Only if the old processes of vanished pods have ended, and these nodes don't return, ` +
+    `continue without their copies: ${acceptCommand(context, rangesText([...awaitingVanished]))}`
+  );
+}
+
 export function forkedText({ findings: { forkedShards } }: Context): string {
   const forks = [...forkedShards.values()];
   const leaders = namesText([...new Set(forks.map(({ leader }) => leader))]);
@@ -137,24 +149,26 @@ export function blockedCopiesText(context: Context): string {
 }
 
 export function awaitedVolumesText(context: Context): string {
-  const awaited = [...context.findings.awaitedVolumes];
-  const listShards = (test: (volumes: AwaitedVolumes) => boolean): string =>
-    rangesText(awaited.filter(([, volumes]) => test(volumes)).map(([shard]) => shard));
-  const nodes = [...new Set(awaited.flatMap(([, volumes]) => volumes.nodes))].sort();
+  const { awaitedVolumes, failingReaders } = context.findings;
+  const awaited = [...awaitedVolumes].map(([shard, volumes]) => {
+    const isAccepted = context.acceptance.shards.has(shard);
+    const hasFailing = volumes.nodes.some((node) => failingReaders.has(node));
+    return { ...volumes, shard, isAccepted, hasFailing, isEndless: hasFailing && !isAccepted };
+  });
+  const listShards = (some: typeof awaited): string => rangesText(some.map(({ shard }) => shard));
+  const nodes = [...new Set(awaited.flatMap((one) => one.nodes))].sort();
   const describeEnd = (kind: AwaitedVolumes['afterwards'], effect: string): string[] => {
-    const ending = awaited.filter(([, { afterwards }]) => afterwards === kind);
+    const ending = awaited.filter(({ afterwards, isEndless }) => afterwards === kind && !isEndless);
     if (ending.length === 0) return [];
-    const seconds = Math.min(...ending.map(([, { waitMs }]) => waitMs)) / 1000;
-    return [
-      `After ${seconds} s in all, shards ${rangesText(ending.map(([shard]) => shard))} ${effect}`,
-    ];
+    const seconds = Math.min(...ending.map(({ waitMs }) => waitMs)) / 1000;
+    return [`After ${seconds} s in all, shards ${listShards(ending)} ${effect}`];
   };
   const ends = [
     ...describeEnd('recover', 'continue with other copies'),
     ...describeEnd('lost', 'restart with empty data'),
   ];
   const texts = [
-    `Shards ${listShards(() => true)} wait for the volumes of ` +
+    `Shards ${listShards(awaited)} wait for the volumes of ` +
       `${namesText(nodes)}, which can have the latest data. If these nodes don't start, bring them back`,
   ];
   if (ends.length > 0) {
@@ -163,11 +177,20 @@ export function awaitedVolumesText(context: Context): string {
       'spec.failover.totalLoss: Hold prevents that, unless the volumes of all members are there or you have accepted the loss',
     );
   }
-  const copied = listShards(({ hasCopy }) => hasCopy);
-  if (copied !== '') {
-    texts.push(
-      `Only if these volumes are lost, continue with other copies, which can lack later writes: ${acceptCommand(context, copied)}`,
-    );
+  if (awaited.some(({ isEndless }) => isEndless)) {
+    const failing = namesText(nodes.filter((node) => failingReaders.has(node)));
+    texts.push(`Each attempt of ${failing} to read its volume fails, and extends the wait`);
+  }
+  const offered = awaited.filter(({ hasCopy, hasFailing }) => hasCopy || hasFailing);
+  if (offered.some(({ isAccepted }) => !isAccepted)) {
+    const copied = offered.filter(({ hasCopy }) => hasCopy);
+    const empty = offered.filter(({ hasCopy }) => !hasCopy);
+    const effects = [
+      ...(copied.length > 0 ? ['continue with other copies, which can lack later writes'] : []),
+      ...(empty.length > 0 ? [`restart shards ${listShards(empty)} with empty data`] : []),
+    ];
+    const command = acceptCommand(context, listShards(offered));
+    texts.push(`Only if these volumes are lost, ${effects.join(', and ')}: ${command}`);
   }
   return linesText(texts);
 }

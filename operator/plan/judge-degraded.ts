@@ -1,11 +1,5 @@
 /** Judges the condition Degraded, which describes all faults. */
-import {
-  type NewCondition,
-  namesText,
-  newCondition,
-  rangesText,
-  timeText,
-} from '../condition-format.ts';
+import { type NewCondition, namesText, newCondition, timeText } from '../condition-format.ts';
 import { limits } from '../limits.ts';
 import type { Failover } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -16,6 +10,7 @@ import {
   foreignVolumesText,
   forkedText,
   heldText,
+  leasesText,
   nodesText,
   outdatedLeasesText,
 } from './condition-texts.ts';
@@ -95,14 +90,6 @@ function keptTemplateText({ findings, resolved }: Context): string | undefined {
   const keepsClaims = resolved.persistence === undefined && statefulSet && makesClaims(statefulSet);
   if (!keepsClaims || nodeFaults.size === 0) return undefined;
   return 'Pods keep their old spec until they have read their volumes. To change it now, set persistence.mode to Log again';
-}
-
-function leasesText({ findings }: Context): string {
-  const waits =
-    findings.unansweredNodes.size === 0
-      ? ''
-      : `, waiting for ${namesText([...findings.unansweredNodes])}`;
-  return `The Leases of shards ${rangesText([...findings.shardsWithoutLease])} were deleted${waits}`;
 }
 
 function resetText(

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { podFault } from './pod-health.ts';
+import { hasCrashedAfter, podFault } from './pod-health.ts';
 
 function faultAfter(ageMs: number, spec: NonNullable<Pod['spec']>): string | undefined {
   const metadata = { name: 'demo-0', creationTimestamp: new Date(0).toISOString() };
@@ -46,5 +46,26 @@ describe('the fault of a pod that has restarted several times, and is not ready'
     expect(podFault(pod, limits.unhealthyAfterMs).text).to.equal(
       'running, but not ready for more than a minute (3 restarts)',
     );
+  });
+});
+
+describe('a crash that the kubelet reports', () => {
+  function crashAtTenSeconds(state: object): Pod {
+    const lastState = { terminated: { finishedAt: '1970-01-01T00:00:10Z' } };
+    const status = { containerStatuses: [{ name: 'node', state, lastState }] };
+    return { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'demo-0' }, status } as Pod;
+  }
+
+  it('has ended only a process that wrote its Lease before it', () => {
+    const pod = crashAtTenSeconds({ waiting: { reason: 'CrashLoopBackOff' } });
+    expect([9_000, 10_999, 11_000].map((ms) => hasCrashedAfter(pod, ms))).to.eql([
+      true,
+      true,
+      false,
+    ]);
+  });
+
+  it('proves nothing if the next process can have started in the same second', () => {
+    expect(hasCrashedAfter(crashAtTenSeconds({ running: {} }), 10_500)).to.equal(false);
   });
 });

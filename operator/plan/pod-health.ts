@@ -61,6 +61,16 @@ export function isNodeCrashing(pod: Pod): boolean {
   return (container?.restartCount ?? 0) > 0 && !passesProbe(pod) && !isTerminating(pod);
 }
 
+/**
+ * True if the process that has written its node Lease at this time has crashed, and the kubelet delays the next one.
+ * The report can be old, but a later process would have written a later time. The kubelet only reports whole seconds.
+ */
+export function hasCrashedAfter(pod: Pod | undefined, renewTimeMs: number): boolean {
+  const container = pod?.status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  if (container?.state?.waiting?.reason !== 'CrashLoopBackOff') return false;
+  return renewTimeMs < Date.parse(container.lastState?.terminated?.finishedAt ?? '') + 1_000;
+}
+
 /** Returns when the running container of the node has started, or undefined if it doesn't run. */
 export function runningSinceMs({ status }: Pod): number | undefined {
   const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);

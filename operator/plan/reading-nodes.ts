@@ -28,22 +28,21 @@ export function findReadingNodes(
   return new Set(reading.map(({ name }) => name));
 }
 
-/** Returns the nodes whose processes repeatedly end before they have read their volume, as with a damaged one. */
-export function findFailingReaders(
-  { observed, tools: { history } }: Context,
+/** Finds the nodes whose processes repeatedly end before they have read their volume, as with a damaged one. */
+export function recordFailingReaders(
+  { observed, findings, tools: { history } }: Context,
   answers: readonly NodeReplicas[],
-): ReadonlySet<string> {
-  const failing = observed.nodes.filter(({ name, pod }) => {
-    if (pod === undefined) return false;
+): void {
+  for (const { name, pod } of observed.nodes) {
+    if (pod === undefined) continue;
     // The count begins again if the pod was ready in between.
     const subject = `${pod.metadata.uid} since ${waitingSinceMs(pod)}`;
     const answer = answers.find(({ node }) => node === name);
     if (answer !== undefined) {
       history.recordReader(subject, isUnread(answer.replicas) ? answer.incarnation : undefined);
     }
-    return history.countReaders(subject) > limits.podRestartsMin;
-  });
-  return new Set(failing.map(({ name }) => name));
+    if (history.countReaders(subject) > limits.podRestartsMin) findings.failingReaders.add(name);
+  }
 }
 
 const isUnread = (replicas: readonly ReplicaState[]): boolean =>

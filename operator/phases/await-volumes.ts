@@ -1,0 +1,93 @@
+/** Decides whether a deleted shard Lease must wait for volumes that their nodes have not read yet. */
+import { newestFirst } from '@r-db/proto/choose-copy.ts';
+import { limits } from '../limits.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
+import { policyForLoss } from '../plan/loss-policy.ts';
+import type { Holder } from '../plan/plan-recreated-lease.ts';
+import { findReadingNodes } from '../plan/reading-nodes.ts';
+import type { Context } from '../reconcile-context.ts';
+import { usesVolume } from '../specs/volumes.ts';
+
+interface VolumeWait {
+  readonly shard: number;
+  readonly kind: 'volumes' | 'other volumes';
+  readonly answers: readonly Holder[];
+  /** The nodes whose volumes are not read yet. */
+  readonly names: readonly string[];
+}
+
+/** True if the volume of a node is not read yet, unless a person or `totalLoss` gives it up. */
+export function isWaitingForVolumes(
+  context: Context,
+  {
+    shard,
+    answers,
+    awaited,
+  }: Pick<VolumeWait, 'shard' | 'answers'> & { readonly awaited: readonly ObservedNode[] },
+): boolean {
+  const names = listUnreadVolumes(awaited, answers);
+  return continueWait(context, { shard, kind: 'volumes', answers, names });
+}
+
+/**
+ * The known set can come from a restored Lease, and only the volume of a later member shows that. The epoch of the new
+ * Lease would hide it for good (rule: recover-by-old-lease).
+ */
+export function awaitsOtherVolumes(
+  context: Context,
+  shard: number,
+  answers: readonly Holder[],
+): boolean {
+  const names = listUnreadVolumes(context.observed.nodes, answers);
+  return continueWait(context, { shard, kind: 'other volumes', answers, names });
+}
+
+/** Returns false if the wait has ended. */
+function continueWait(context: Context, wait: VolumeWait): boolean {
+  const { acceptance, findings } = context;
+  const { shard, kind, names } = wait;
+  const waitedMs = measureWaitMs(context, wait);
+  if (names.length === 0 || acceptance.shards.has(shard)) return false;
+  const readers = listReaders(context, wait);
+  const isOver = waitedMs >= (kind === 'volumes' ? limits.volumesMs : limits.copiesMs);
+  const needsPerson = kind === 'volumes' && policyForLoss(context) === 'Hold';
+  if (isOver && readers.length === 0 && !needsPerson) return false;
+  // A crash loop reads forever. Only a person can give it up, because its next attempt can succeed.
+  const isAnyBusy = readers.some((name) => !findings.failingReaders.has(name));
+  if (isOver && !isAnyBusy) holdShard(context, wait);
+  for (const name of names) findings.unansweredNodes.add(name);
+  return true;
+}
+
+function holdShard({ findings }: Context, { shard, answers, names }: VolumeWait): void {
+  findings.lostShards.add(shard);
+  findings.heldShards.add(shard);
+  for (const name of names) findings.missingVolumes.add(name);
+  const [newest] = answers.flatMap(({ replica }) => replica.storedCopy ?? []).sort(newestFirst);
+  if (newest !== undefined) findings.heldCopies.set(shard, newest.member.node);
+}
+
+/** The wait begins again when its nodes or the policy change. */
+function measureWaitMs(context: Context, { shard, kind, names }: VolumeWait): number {
+  const { cluster, tools, nowMs } = context;
+  // The Lease can be deleted several times, and each new one has a higher epoch.
+  const { epoch } = tools.history.lastKnownShard(cluster.metadata.uid, shard) ?? {};
+  const subject = `${cluster.metadata.uid}/${shard} ${kind} without a Lease`;
+  const state = `${epoch} ${policyForLoss(context)} lacks ${names}`;
+  return nowMs - tools.history.unchangedSinceMs(subject, state, nowMs);
+}
+
+const listUnreadVolumes = (nodes: readonly ObservedNode[], answers: readonly Holder[]): string[] =>
+  nodes
+    .filter(({ pod }) => pod === undefined || usesVolume(pod.spec))
+    .map(({ name }) => name)
+    .filter((name) => !answers.some((one) => one.member.node === name && one.replica.storedCopy));
+
+function listReaders(context: Context, { names, answers }: VolumeWait): string[] {
+  const reports = answers.map(({ member, replica }) => ({
+    node: member.node,
+    replicas: [replica],
+  }));
+  const reading = findReadingNodes(context, reports);
+  return names.filter((name) => reading.has(name));
+}
