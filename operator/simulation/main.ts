@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { type BrokenReport, brokenReports } from '../testing/fake-copies.ts';
 import type { SimulatedRun } from './faulty-operator.ts';
+import { planBadVolumes } from './outage-plan.ts';
 import { simulateDrains } from './simulate-drains.ts';
 import { simulateOperator } from './simulate-operator.ts';
 import { simulateOutages } from './simulate-outages.ts';
@@ -15,6 +16,7 @@ const { values } = parseArgs({
     pauses: { type: 'boolean', default: false },
     volumes: { type: 'boolean', default: false },
     outages: { type: 'boolean', default: false },
+    'bad-volumes': { type: 'boolean', default: false },
     drains: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     break: { type: 'string' },
@@ -23,7 +25,7 @@ const { values } = parseArgs({
 if (values.help) {
   console.log(
     'Usage: npm run simulate:operator -- [--seeds N] [--from SEED] [--trace]\n' +
-      '  [--pauses | --volumes | --outages | --drains | --break MISTAKE]\ndocs/simulation.md describes them.',
+      '  [--pauses | --volumes | --outages | --bad-volumes | --drains | --break MISTAKE]\ndocs/simulation.md describes them.',
   );
   process.exit(0);
 }
@@ -52,6 +54,7 @@ process.exitCode = failed === 0 ? 0 : 1;
 function simulateSeed(seed: number): Promise<SimulatedRun> {
   if (values.drains) return simulateDrains(seed);
   if (values.outages) return simulateOutages(seed);
+  if (values['bad-volumes']) return simulateOutages(seed, planBadVolumes);
   if (values.volumes) return simulateVolumes(seed);
   return simulateOperator(seed, { broken, pauses: values.pauses });
 }

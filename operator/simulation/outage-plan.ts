@@ -15,6 +15,10 @@ export type OutageStep =
   | readonly ['power-failure']
   /** The next process of this node starts late, or reads its volume for a long time. */
   | readonly ['late' | 'slow', node: number, seconds: number]
+  /** Each process of this node fails while it reads its volume, and the next one starts after this time. */
+  | readonly ['damage', node: number, seconds: number]
+  /** The pod and the claim of this node are deleted, or the only host that has its volume. */
+  | readonly ['delete-volume' | 'delete-host', node: number]
   /** The shard Leases get the content that they had before the first step. */
   | readonly ['restore-leases']
   | readonly ['delete-leases']
@@ -87,4 +91,25 @@ export function planOutage(seed: number): OutagePlan {
   if (random() < 0.7) insertFault(['restore-leases'], afterStop);
   const steps = [...changes, ...delays, ...outage];
   return { seed, nodes, copies, totalLoss: choose(['Hold', 'Reset']), steps };
+}
+
+/** Adds up to three bad volumes to an outage. Its Leases are not restored, because no volume may be left to show that. */
+export function planBadVolumes(seed: number): OutagePlan {
+  const plan = planOutage(seed);
+  const random = seededRandom(seed + 1_000_000);
+  const below = (count: number): number => Math.floor(random() * count);
+  const choose = <const T>(items: readonly T[]): T => items[below(items.length)] as T;
+  const steps = plan.steps.filter(([kind]) => kind !== 'restore-leases');
+  const wakeIndex = steps.findIndex(([kind]) => kind === 'wake');
+  for (let count = 1 + below(3); count > 0; count--) {
+    const node = below(choose([plan.nodes, nodesMax]));
+    const fault = choose<OutageStep>([
+      ['damage', node, 0],
+      ['damage', node, choose([20, 300])],
+      ['delete-volume', node],
+      ['delete-host', node],
+    ]);
+    steps.splice(random() < 0.7 ? wakeIndex : below(steps.length + 1), 0, fault);
+  }
+  return { ...plan, steps };
 }

@@ -1,7 +1,7 @@
 import { randomRuns } from '@r-db/proto/testing/random-runs.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import type { OutagePlan, OutageStep } from './outage-plan.ts';
+import { type OutagePlan, type OutageStep, planBadVolumes } from './outage-plan.ts';
 import { runOutage, simulateOutages } from './simulate-outages.ts';
 
 type Scenario = Pick<OutagePlan, 'copies' | 'totalLoss' | 'steps'>;
@@ -95,4 +95,56 @@ describe('a simulated outage of a cluster with volumes', () => {
     const { limit } = await runAfterMoves({ copies: 1, totalLoss: 'Reset', steps });
     expect(limit).to.equal('Reset waits for ten minutes');
   }).timeout(120_000);
+});
+
+const damageAfterStop = (seconds: number): OutageStep[] => [
+  ['end', 'deleted', 'all'],
+  ['damage', 1, seconds],
+];
+
+/** Each cluster has three nodes. */
+const badVolumeScenarios: Readonly<Record<string, Scenario>> = {
+  'the only copy is damaged, and its node restarts every five minutes': {
+    ...{ copies: 1, totalLoss: 'Hold' },
+    steps: [['damage', 1, 300]],
+  },
+  'the host of the only copy is deleted': {
+    ...{ copies: 1, totalLoss: 'Reset' },
+    steps: [['delete-host', 1]],
+  },
+  'the last node has a new volume, and is not enough for writes': {
+    ...{ copies: 3, totalLoss: 'Hold' },
+    steps: [
+      ['delete-host', 0],
+      ['delete-host', 1],
+      ['delete-volume', 2],
+    ],
+  },
+  'the Leases are deleted, and a node always reads its damaged volume': {
+    ...{ copies: 2, totalLoss: 'Reset' },
+    steps: [...damageAfterStop(0), ['delete-leases'], ['restart-operator']],
+  },
+  'the Leases are deleted between two starts of a node with a damaged volume': {
+    ...{ copies: 2, totalLoss: 'Hold' },
+    steps: [...damageAfterStop(300), ['wait', 20], ['delete-leases'], ['restart-operator']],
+  },
+  'the Leases and a host are deleted': {
+    ...{ copies: 2, totalLoss: 'Hold' },
+    steps: [['end', 'crashed', 'all'], ['delete-host', 1], ['delete-leases']],
+  },
+};
+
+describe('a simulated outage with bad volumes', () => {
+  for (let seed = 1; seed <= randomRuns(120); seed++) {
+    it(`keeps the writes of good volumes, and ends with leaders (seed ${seed})`, async () => {
+      expect((await simulateOutages(seed, planBadVolumes)).violation).to.equal(undefined);
+    }).timeout(120_000);
+  }
+
+  for (const [name, scenario] of Object.entries(badVolumeScenarios)) {
+    it(`ends by the advice of the conditions if ${name}`, async () => {
+      const { violation, limit, trace } = await runOutage({ ...scenario, seed: 1, nodes: 3 });
+      expect(violation ?? limit, trace.join('\n')).to.equal(undefined);
+    }).timeout(120_000);
+  }
 });

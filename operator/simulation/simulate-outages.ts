@@ -1,25 +1,28 @@
 /**
- * Stops and starts a cluster with volumes, with late nodes, restored or deleted Leases, and a wrong Secret. No volume
- * fails. So no shard must lose a write, except within `known-limits.ts`, and each one must get a leader again.
+ * Stops and starts a cluster with volumes, with late nodes, restored or deleted Leases, a wrong Secret, and bad volumes.
+ * No shard must lose a write that a good volume of a member has, except within `known-limits.ts`. Each one must get a
+ * leader again, if a person follows the conditions.
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { unreachable } from '@r-db/proto/unreachable.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
+import { claimOfNode, nodeOfClaim } from '../specs/volumes.ts';
 import { defaultSpec, type World, type WorldApi } from '../testing/world.ts';
 import { FaultyOperator, type SimulatedRun, Violation } from './faulty-operator.ts';
 import { collectLossFacts, findKnownLimit, type LeaseFault } from './known-limits.ts';
 import { type Ending, type OutagePlan, type OutageStep, planOutage } from './outage-plan.ts';
 import { simulationLimits } from './simulation-limits.ts';
-import { nodeNames, StoredNodes, shards } from './stored-nodes.ts';
+import { type BadVolume, nodeNames, StoredNodes, shards } from './stored-nodes.ts';
 
-const { Lease, Pod, Secret } = resourceTypes;
+const { Lease, PersistentVolumeClaim, Pod, Secret } = resourceTypes;
+const deletedHost = 'deleted-host';
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
 
 /** The same seed gives the same run. A violation ends with a plan in which each step is necessary. */
-export async function simulateOutages(seed: number): Promise<SimulatedRun> {
-  let plan = planOutage(seed);
+export async function simulateOutages(seed: number, makePlan = planOutage): Promise<SimulatedRun> {
+  let plan = makePlan(seed);
   let run = await runOutage(plan);
   if (run.violation === undefined) return run;
   for (let index = plan.steps.length - 1; index >= 0; index--) {
@@ -50,6 +53,8 @@ class Outage {
   #silentUntilMs = 0;
   #secretRepair: { readonly atMs: number; readonly data: KubernetesObject['data'] } | undefined;
   #reportsEnds = true;
+  /** The nodes that have had a bad volume. */
+  readonly #spoiled = new Set<string>();
   #shown = { reason: undefined as string | undefined, sinceMs: 0 };
 
   constructor(operator: FaultyOperator, plan: OutagePlan) {
@@ -60,9 +65,17 @@ class Outage {
     for (const [host] of nodeNames.entries()) {
       world.kubernetes.zones.set(`host-${host}`, `z${host + 1}`);
     }
+    world.kubernetes.cordonedHosts.add(deletedHost);
     operator.objects.onChange(({ resource, before, after }) => {
-      if (resource !== Pod || after !== undefined || !this.#reportsEnds) return;
-      world.tools.history.recordEndedPod(before?.metadata.uid ?? '');
+      if (before === undefined || after !== undefined) return;
+      if (resource === PersistentVolumeClaim) {
+        const node = nodeOfClaim(before.metadata.name);
+        this.#nodes.badVolumes.delete(node);
+        world.kubernetes.volumeHosts.delete(node);
+      }
+      if (resource === Pod && this.#reportsEnds) {
+        world.tools.history.recordEndedPod(before.metadata.uid ?? '');
+      }
     });
   }
 
@@ -76,6 +89,8 @@ class Outage {
       this.#operator.trace.push(`step: ${step.join(' ')}`);
       await this.#applyStep(step);
     }
+    // A crash loop causes writes forever, so a faulty operator would crash before the end of each long wait.
+    if (this.#spoiled.size > 0) this.#operator.hasFaults = false;
     await this.#applyStep(['wake']);
     await this.#awaitLeaders();
   }
@@ -102,6 +117,15 @@ class Outage {
       case 'slow':
         this.#nodes.nextStarts.set(`demo-${step[1]}`, { kind: step[0], delayMs: step[2] * 1_000 });
         return;
+      case 'damage':
+        return this.#spoilVolume(`demo-${step[1]}`, {
+          kind: 'damaged',
+          backOffMs: step[2] * 1_000,
+        });
+      case 'delete-host':
+        return this.#spoilVolume(`demo-${step[1]}`, { kind: 'without host' });
+      case 'delete-volume':
+        return this.#deleteVolume(`demo-${step[1]}`);
       case 'restore-leases':
         return this.#restoreLeases();
       case 'delete-leases':
@@ -126,11 +150,12 @@ class Outage {
     const isDone = (): boolean =>
       shards.every((shard) => this.#nodes.isLed(shard)) &&
       this.#nodes.areAllUp() &&
+      !world.list(Pod).some(({ metadata }) => this.#nodes.badVolumes.has(metadata.name)) &&
       world.reasonOf('Ready') === 'Ready';
     await this.#passTime(simulationLimits.outageEndMs, isDone);
     if (isDone()) return;
-    const { reason, message } = world.condition('Ready') ?? {};
-    throw new Violation(`not settled: Ready has the reason ${reason}: ${message}`);
+    const [ready, degraded] = ['Ready', 'Degraded'].map((type) => world.condition(type)?.message);
+    throw new Violation(`not settled: ${ready}; ${degraded}`);
   }
 
   /** The intervals grow while nothing changes, so that long waits cost little. */
@@ -178,11 +203,24 @@ class Outage {
     const { reason, message = '' } = world.condition('Degraded') ?? {};
     if (reason !== this.#shown.reason) this.#shown = { reason, sinceMs: world.nowMs() };
     if (world.nowMs() - this.#shown.sinceMs < simulationLimits.reactionMs) return;
-    if (!this.#nodes.areAllUp() || world.answers.size < world.list(Pod).length) return;
+    for (const [, node = ''] of message.matchAll(/delete pvc \S+ .*? delete pod (\S+)/g)) {
+      // The condition can be older than the last repair.
+      if (!this.#spoiled.has(node)) throw new Violation(`wrong advice: ${message}`);
+      if (this.#nodes.badVolumes.has(node)) this.#deleteVolume(node);
+    }
+    if (!this.#nodes.areAllUp()) return;
+    const isReported = (node: string) =>
+      world.answers.has(node) || this.#nodes.badVolumes.has(node);
+    if (!world.list(Pod).every(({ metadata }) => isReported(metadata.name))) return;
     if (reason === 'LeasesOutdated') this.#deleteLeases();
-    const [, held] = /accept-data-loss=(\S+)/.exec(message) ?? [];
-    if (held === undefined || reason !== 'DataLossHeld') return;
-    this.#operator.trace.push(`a person follows this advice: ${message}`);
+    // No condition can know that all volumes are lost for good.
+    const pods = world.list(Pod).map(({ metadata }) => metadata.name);
+    if (pods.every((node) => this.#nodes.badVolumes.has(node))) this.#deleteVolume(pods[0] ?? '');
+    const awaited = this.#nodes.badVolumes.size > 0 ? world.condition('Progressing')?.message : '';
+    const advice = `${message}\n${awaited}`;
+    const [, held] = /accept-data-loss=(\S+)/.exec(advice) ?? [];
+    if (held === undefined) return;
+    this.#operator.trace.push(`a person follows this advice: ${advice}`);
     world.annotate({ ...world.cluster.metadata.annotations, [annotations.acceptDataLoss]: held });
   }
 
@@ -190,6 +228,25 @@ class Outage {
     this.#reportsEnds = how !== 'vanished';
     for (const node of nodes) this.#nodes.endProcess(node, how);
     this.#reportsEnds = true;
+  }
+
+  #spoilVolume(node: string, volume: BadVolume): void {
+    const { kubernetes } = this.#world;
+    if (this.#world.find(PersistentVolumeClaim, claimOfNode(node)) === undefined) return;
+    if (this.#nodes.badVolumes.has(node)) return;
+    this.#nodes.badVolumes.set(node, volume);
+    this.#spoiled.add(node);
+    kubernetes.copies.loseVolume(node);
+    if (volume.kind === 'without host') kubernetes.volumeHosts.set(node, deletedHost);
+    this.#endNodes(volume.kind === 'damaged' ? 'crashed' : 'vanished', [node]);
+  }
+
+  #deleteVolume(node: string): void {
+    const claim = this.#world.find(PersistentVolumeClaim, claimOfNode(node));
+    if (claim === undefined) return;
+    this.#world.kubernetes.copies.loseVolume(node);
+    this.#endNodes('deleted', [node]);
+    this.#operator.objects.delete(PersistentVolumeClaim, claim as never);
   }
 
   #restoreLeases(): void {

@@ -9,6 +9,8 @@ import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { parsedShardLease } from '../parsed-leases.ts';
 import type { World, WorldApi } from '../testing/world.ts';
 import { type Ending, nodesMax } from './outage-plan.ts';
+import { PodReports } from './pod-reports.ts';
+import { simulationLimits } from './simulation-limits.ts';
 
 const { Lease, Pod } = resourceTypes;
 export const shards = [0, 1, 2];
@@ -19,9 +21,15 @@ interface Start {
   readonly delayMs: number;
 }
 
+/** `backOffMs`: the time between a failed process and the next one. */
+export type BadVolume =
+  { readonly kind: 'damaged'; readonly backOffMs: number } | { readonly kind: 'without host' };
+
 export class StoredNodes {
   /** How the next process of a node starts. Default: at once. */
   readonly nextStarts = new Map<string, Start>();
+  /** The volumes that no process can read, by node. */
+  readonly badVolumes = new Map<string, BadVolume>();
   canStart = true;
   readonly #world: World<WorldApi>;
   /** The UID of the pod, by node with a process. */
@@ -32,21 +40,32 @@ export class StoredNodes {
   /** The latest Lease that a process has seen, by process and shard. */
   readonly #known = new Map<string, ShardLeaseContent>();
 
+  /** The processes that have been ready. */
+  readonly #ready = new Set<string>();
+  readonly #reports: PodReports;
+
   constructor(world: World<WorldApi>) {
     this.#world = world;
+    this.#reports = new PodReports(world);
     world.silent = true;
     world.kubernetes.trustsLease = (self, shard, lease) => this.#trustsLease(self, shard, lease);
   }
 
   endProcess(node: string, how: Ending): void {
     this.#running.delete(node);
+    this.#world.kubernetes.unresolved.delete(node);
     if (how !== 'crashed') this.#world.kubernetes.removePod(node);
     this.#world.kubernetes.breakPod(node);
   }
 
   act(): void {
-    for (const node of nodeNames) this.#startProcess(node);
+    for (const node of nodeNames) {
+      this.#failOnDamage(node);
+      this.#startProcess(node);
+    }
+    this.#updateReadiness();
     this.#world.kubernetes.act();
+    this.#reports.writeReports(this.#listProcesses());
     for (const shard of shards) {
       const lease = this.readLease(shard);
       if (lease === undefined) continue;
@@ -77,10 +96,12 @@ export class StoredNodes {
     return Math.min(...times.filter((atMs) => atMs > this.#world.nowMs()));
   }
 
-  /** True if each pod has a process that has read its volume. */
+  /** True if each pod with a good volume has a process that has read it. */
   areAllUp(): boolean {
     const up = this.#listProcesses().filter(({ node }) => !this.#isReading(node));
-    return up.length > 0 && up.length === this.#world.list(Pod).length;
+    const pods = this.#world.list(Pod).map(({ metadata }) => metadata.name);
+    const isUp = (name: string) => up.some(({ node }) => node === name);
+    return pods.length > 0 && pods.every((name) => isUp(name) || this.badVolumes.has(name));
   }
 
   isLed(shard: number): boolean {
@@ -95,10 +116,39 @@ export class StoredNodes {
     return parsed?.ok ? parsed.content : undefined;
   }
 
+  #failOnDamage(node: string): void {
+    const volume = this.badVolumes.get(node);
+    if (volume?.kind !== 'damaged' || !this.#running.has(node)) return;
+    if (this.#world.nowMs() < (this.#readUntilMs.get(node) ?? 0)) return;
+    this.endProcess(node, 'crashed');
+    this.#reports.recordDamage(node);
+    this.nextStarts.set(node, { kind: 'late', delayMs: volume.backOffMs });
+  }
+
+  /** A new process serves, but only gets ready when its shards accept writes, as in node/agent/readiness.ts. */
+  #updateReadiness(): void {
+    const { kubernetes, cluster } = this.#world;
+    const copiesMin = Math.ceil(cluster.spec.replicationFactor / 2);
+    kubernetes.unresolved.clear();
+    for (const self of this.#listProcesses()) {
+      if (this.#ready.has(memberText(self)) || this.#isReading(self.node)) continue;
+      const isWaiting = shards.some((shard) => {
+        const { assignment = [], inSync = [], leader } = this.readLease(shard) ?? {};
+        if (!assignment.includes(self.node)) return false;
+        if (leader?.node === self.node && !sameMember(leader, self)) return false;
+        const isInSync = inSync.some((member) => sameMember(member, self));
+        return !isInSync || inSync.length < Math.min(copiesMin, assignment.length);
+      });
+      if (isWaiting) kubernetes.unresolved.add(self.node);
+      else this.#ready.add(memberText(self));
+    }
+  }
+
   #startProcess(node: string): void {
     const { kubernetes } = this.#world;
     const nowMs = this.#world.nowMs();
-    const uid = this.#world.find(Pod, node)?.metadata.uid;
+    const pod = this.#world.find(Pod, node);
+    const uid = pod?.spec?.['nodeName'] === undefined ? undefined : pod.metadata.uid;
     if (uid !== undefined && this.#running.get(node) === uid) {
       if (!this.#isReading(node)) kubernetes.broken.delete(node);
       return;
@@ -116,13 +166,14 @@ export class StoredNodes {
     this.#starting.delete(node);
     this.#lastDelayMs.set(node, start.kind === 'late' ? start.delayMs : 0);
     this.#running.set(node, uid);
-    this.#readUntilMs.set(node, start.sinceMs + start.delayMs);
+    const failsAtMs = this.badVolumes.has(node) ? nowMs + simulationLimits.outageStepMs : 0;
+    this.#readUntilMs.set(node, Math.max(start.sinceMs + start.delayMs, failsAtMs));
     kubernetes.restartContainer(node);
     if (!this.#isReading(node)) kubernetes.broken.delete(node);
   }
 
   #isReading(node: string): boolean {
-    return this.#world.nowMs() < (this.#readUntilMs.get(node) ?? 0);
+    return this.badVolumes.has(node) || this.#world.nowMs() < (this.#readUntilMs.get(node) ?? 0);
   }
 
   #listProcesses(): Member[] {

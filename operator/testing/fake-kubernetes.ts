@@ -235,7 +235,10 @@ export class FakeKubernetes {
     } else if (pod.status?.['phase'] !== 'Pending') {
       const lastTransitionTime = new Date(this.#nowMs()).toISOString();
       const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable' };
-      const conditions = [{ ...condition, message: 'no host is available', lastTransitionTime }];
+      const message = this.volumeHosts.has(name)
+        ? "1 node(s) didn't match PersistentVolume's node affinity"
+        : 'no host is available';
+      const conditions = [{ ...condition, message, lastTransitionTime }];
       this.#status(resourceTypes.Pod, name, { phase: 'Pending', conditions });
     }
   }

@@ -158,7 +158,7 @@ export class FakeNodes {
     if (!this.#conditions.trustsLease(self, shard, content)) return;
     const edited =
       (isStored ? this.#continueCopy(shard, content, self) : undefined) ??
-      this.#next(content, self, madeMs);
+      this.#next(content, self, { madeMs, copiesMin: this.#readMinInSync(cluster) });
     const isLeader = sameMember((edited ?? content).leader, self);
     const next = isLeader ? this.#recordEligible(cluster, content, edited) : edited;
     if (isStored && isLeader) {
@@ -176,8 +176,7 @@ export class FakeNodes {
     edit: ShardLeaseContent | undefined,
   ): ShardLeaseContent | undefined {
     const next = edit ?? base;
-    const configMap = this.#objects.get(resourceTypes.ConfigMap, objectNames(cluster).configMap);
-    const needsFollower = Number(settingIn(configMap, minInSync) ?? 1) > 1;
+    const needsFollower = this.#readMinInSync(cluster) > 1;
     const isAlone = next.inSync.filter((one) => this.keepsCopy(one)).length === 1;
     const hasSameData = next.generation === base.generation;
     // Only the next process of a node proves to a leader that the earlier one has ended.
@@ -193,6 +192,11 @@ export class FakeNodes {
     );
     if (edit === undefined && eligible.length === (base.eligible?.length ?? 0)) return undefined;
     return { ...next, eligible: eligible.length === 0 ? undefined : eligible };
+  }
+
+  #readMinInSync(cluster: string): number {
+    const configMap = this.#objects.get(resourceTypes.ConfigMap, objectNames(cluster).configMap);
+    return Number(settingIn(configMap, minInSync) ?? 1);
   }
 
   /** The leader of the parent prepares the new shard, splits its own one, and removes the parent. */
@@ -230,16 +234,21 @@ export class FakeNodes {
     };
   }
 
-  #next(content: ShardLeaseContent, self: Member, madeMs: number): ShardLeaseContent | undefined {
+  #next(
+    content: ShardLeaseContent,
+    self: Member,
+    { madeMs, copiesMin }: Record<'madeMs' | 'copiesMin', number>,
+  ): ShardLeaseContent | undefined {
     const { inSync, leader, assignment } = content;
     const epoch = content.epoch + 1;
     if (sameMember(leader, self)) return this.#lead(content, self);
     if (inSync.length === 0) {
       // Wait some time for the first node of the assignment. Then the next ready node takes the
-      // Lease.
+      // Lease, if enough nodes are there for writes.
       const isLate = this.#nowMs() - madeMs >= freeWaitMs;
       const there = assignment.filter((node) => this.#aliveMember(node) !== undefined);
-      if ((isLate ? there : assignment)[0] !== self.node) return undefined;
+      const [next] = isLate && there.length >= copiesMin ? there : assignment;
+      if (next !== self.node) return undefined;
       return { ...content, epoch, leader: self, inSync: [self] };
     }
     const alive = inSync.filter((member) => this.isAlive(member));
