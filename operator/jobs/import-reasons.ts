@@ -70,6 +70,13 @@ export const importReasons = {
   },
 } as const satisfies Record<keyof typeof importConditions, Record<string, Reason>>;
 
+/** The messages for a file. They replace the meanings that describe a live server. */
+export const fileMessages: Partial<Record<keyof typeof importReasons.Imported, string>> = {
+  ImportComplete: 'The cluster has all data of the file, unless spec.acceptMissing is set.',
+  NoAnswer: 'The pod of the import does not answer the operator, so its progress is unknown.',
+  ImportFailed: 'The import has failed, so the cluster can lack a part of the data.',
+};
+
 export const importEvents = {
   ImportComplete: 'The cluster has the data of the source.',
   ImportFailed: 'An import has failed. The message has the reason.',

@@ -82,6 +82,51 @@ describe('imports', () => {
     expect(world.eventReasons()).to.include('ImportFailed');
   });
 
+  for (const [error, message] of [
+    [
+      'the cluster already has 7 keys: --flush deletes them first, and --replace only replaces those with equal names',
+      'the cluster already has 7 keys: delete them or choose an empty cluster, and create another RDbImport',
+    ],
+    [
+      'keys can be missing: import again with --flush, while nobody moves slots',
+      'keys can be missing: import again, while nobody moves slots. For that, empty the cluster and create another RDbImport',
+    ],
+    [
+      'Sentinels have made b:6379 the master: import from that server, with --flush',
+      'Sentinels have made b:6379 the master: import from that server. For that, empty the cluster and create another RDbImport',
+    ],
+  ] as const) {
+    it(`advise no option of the command line after "${error.split(':')[0]}"`, async () => {
+      world.create();
+      world.createImport({ server });
+      world.kubernetes.jobs.endOf = () => ({
+        succeeds: false,
+        output: `rdb import: INVALID: ${error}\n`,
+      });
+      await world.settle();
+      expect(conditionOf()).to.include({ reason: 'ImportFailed', message: `INVALID: ${message}` });
+    });
+  }
+
+  it('of files mention no server in their conditions', async () => {
+    world.create();
+    world.createImport({ file: { claimName: 'dumps', path: 'dump.rdb' } });
+    await world.settle();
+    setPodAddress();
+    await world.settle();
+    await world.passMinutes(1);
+    expect(conditionOf()).to.include({
+      reason: 'NoAnswer',
+      message: 'The pod of the import does not answer the operator, so its progress is unknown.',
+    });
+    world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '{"keys":8}' });
+    await world.settle();
+    expect(conditionOf()).to.include({
+      reason: 'ImportComplete',
+      message: 'The cluster has all data of the file, unless spec.acceptMissing is set.',
+    });
+  });
+
   it('of files can accept missing data', async () => {
     world.create();
     world.createImport({ file: { claimName: 'dumps', path: 'dump.rdb' }, acceptMissing: true });

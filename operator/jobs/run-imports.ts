@@ -19,8 +19,9 @@ import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { allNodesServe } from '../plan/serving-copies.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
+import { adaptImportAdvice } from './import-advice.ts';
 import { buildImportJob } from './import-job.ts';
-import { importCondition } from './import-reasons.ts';
+import { fileMessages, importCondition } from './import-reasons.ts';
 import { type JobState, readJobState, reasonIn } from './job-state.ts';
 import {
   asImport,
@@ -144,16 +145,20 @@ async function judgeJob(
 ): Promise<JudgedImport> {
   const { tools, findings, nowMs } = context;
   const judged = { ...progressOf(source), job: job?.metadata.name };
+  const messages = source.spec.file === undefined ? {} : fileMessages;
   if (state.kind === 'failed') {
-    const reason = reasonIn(state.output) ?? state.message;
-    return { ...judged, imported: importCondition('Imported', 'ImportFailed', reason) };
+    const reason = adaptImportAdvice(reasonIn(state.output) ?? state.message);
+    return {
+      ...judged,
+      imported: importCondition('Imported', 'ImportFailed', reason || messages.ImportFailed),
+    };
   }
   if (state.kind === 'complete') {
     const result = parseProgress(state.output);
     return {
       ...judged,
       ...result?.progress,
-      imported: importCondition('Imported', 'ImportComplete'),
+      imported: importCondition('Imported', 'ImportComplete', messages.ImportComplete),
     };
   }
   const fault = await explainStart(context, state);
@@ -171,7 +176,8 @@ async function judgeJob(
   const phase = isLost ? 'NoAnswer' : (answer?.phase ?? lastPhaseOf(source));
   // An old distance would suggest that the cluster has all changes.
   const { lagBytes: _, ...counts } = judged;
-  return { ...counts, ...answer?.progress, imported: importCondition('Imported', phase, refusal) };
+  const imported = importCondition('Imported', phase, refusal ?? messages[phase]);
+  return { ...counts, ...answer?.progress, imported };
 }
 
 /** Returns why the API server refuses the order. */
