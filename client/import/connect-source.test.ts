@@ -66,6 +66,13 @@ describe('the connection to a source', function () {
     expect(await importFrom(url.replace('rediss', 'redis'))).to.contain('rediss://');
   });
 
+  it('has one full stop between the refusal of a login and the advice', async () => {
+    const answer = () => '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
+    await using source = await startSource({ answer });
+    const output = await importFrom(source.url.replace('//', '//:secret@'));
+    expect(output).to.contain('user is disabled. The source gets');
+  });
+
   for (const login of ['', ':pw@']) {
     it(`reports no possible write if the source closes it at once, ${login ? 'with' : 'without'} a password`, async () => {
       await using source = await startSource({ tls: issueFor('localhost') });

@@ -8,7 +8,9 @@ export class SourceError extends RdbError {
   constructor(cause: RdbError, address: RedisAddress) {
     // The lost command was a login or a read, so nothing can have happened.
     super(cause.reason === 'OUTCOME_UNKNOWN' ? 'UNAVAILABLE' : cause.reason, '', { cause });
-    this.message = `${cause.message.trimEnd()}. ${adviceFor(cause, address)}`;
+    // Some errors of Redis end with a full stop.
+    const why = cause.message.trimEnd().replace(/\.$/, '');
+    this.message = `${why}. ${adviceFor(cause, address)}`;
   }
 }
 
