@@ -44,6 +44,8 @@ export const cutOverPollMs = 500;
 export const problemsMax = 100;
 /** Number of databases of a cluster. */
 export const databases = 16;
+/** The line before the copy of a live source. It has a length, an end mark or an error. */
+export const startLineBytesMax = 1_024;
 /** Time between two messages to a live source. It disconnects replicas after 60 s of silence. */
 export const acknowledgeMs = 1_000;
 /** Delay before the next attempt to connect to a source again, and the number of attempts. */

@@ -1,9 +1,16 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { readAheadBytes } from './limits.ts';
+import { readAheadBytes, startLineBytesMax } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { FakeSource } from './testing/fake-source.ts';
+
+function openLink(port: number): Promise<ReplicationLink> {
+  const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+  return ReplicationLink.open({ host: '127.0.0.1', port }, options);
+}
 
 describe('the link to a live source', () => {
   it('gathers a bounded batch while the cluster applies the last one', async () => {
@@ -14,9 +21,7 @@ describe('the link to a live source', () => {
       commands,
       answer: () => undefined,
     });
-    const { hostname: host, port } = new URL(source.url);
-    const options = { timeoutMs: 10_000, signal: new AbortController().signal };
-    await using link = await ReplicationLink.open({ host, port: Number(port) }, options);
+    await using link = await openLink(Number(new URL(source.url).port));
     await link.copyAll(async () => undefined);
     const batches: string[][] = [];
     for await (const batch of link.commands()) {
@@ -29,4 +34,28 @@ describe('the link to a live source', () => {
     const longestBytes = Math.max(...batches.map(({ length }) => length)) * value.length;
     expect(longestBytes).to.be.within(readAheadBytes / 2, 2 * readAheadBytes);
   }).timeout(30_000);
+
+  it('refuses a command that announces gigabytes', async () => {
+    await using source = await FakeSource.start({
+      ...{ file: Buffer.alloc(0), commands: [], answer: () => undefined },
+      junk: '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9999999999\r\n',
+    });
+    await using link = await openLink(Number(new URL(source.url).port));
+    await link.copyAll(async () => undefined);
+    const failure = await link.commands().next().catch(String);
+    expect(failure).to.contain('a command of the source has more than 1024 MiB');
+  });
+
+  it('refuses an endless line before the copy', async () => {
+    const start = `+FULLRESYNC a 0\r\n${'x'.repeat(startLineBytesMax + 1)}`;
+    await using server = createServer((socket) =>
+      socket.on('data', (data) =>
+        data.includes('PSYNC') ? socket.end(start) : socket.write('+OK\r\n'),
+      ),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await using link = await openLink((server.address() as AddressInfo).port);
+    const failure = await link.copyAll(async () => undefined).catch(String);
+    expect(failure).to.contain(`a line of more than ${startLineBytesMax} bytes`);
+  });
 });

@@ -5,11 +5,11 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection, ServerStream } from '../redis/redis-connection.ts';
-import { ProtocolError, ReplyError, ReplyParser } from '../redis/reply-parser.ts';
+import { LongReplyError, ProtocolError, ReplyError, ReplyParser } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
 import { connectSource } from './connect-source.ts';
 import { gatherChunks } from './gather-chunks.ts';
-import { acknowledgeMs, reconnectMs, reconnectsMax } from './limits.ts';
+import { acknowledgeMs, reconnectMs, reconnectsMax, startLineBytesMax } from './limits.ts';
 
 interface LinkOptions {
   readonly timeoutMs: number;
@@ -177,6 +177,12 @@ function parseCommand(parser: ReplyParser): readonly Buffer[] | undefined {
     if (words === undefined) return undefined;
     if (Array.isArray(words) && words.length > 0 && words.every(Buffer.isBuffer)) return words;
   } catch (error) {
+    if (error instanceof LongReplyError) {
+      throw new RdbError(
+        'INVALID',
+        `a command of the source has ${error.excess}: import again with --flush, while nobody sends such commands`,
+      );
+    }
     if (!(error instanceof ProtocolError)) throw error;
   }
   throw new RdbError(
@@ -197,6 +203,12 @@ async function readStart(reader: ByteReader): Promise<Buffer | undefined> {
     const [byte = 0] = await reader.read(1);
     if (byte !== lineFeed) line.push(byte);
     else if (line.length > 0) break;
+    if (line.length > startLineBytesMax) {
+      throw new RdbError(
+        'INVALID',
+        `the source has sent a line of more than ${startLineBytesMax} bytes instead of its data: import without a proxy`,
+      );
+    }
   }
   const text = Buffer.from(line).toString('latin1').trimEnd();
   if (/^\$\d+$/.test(text)) return undefined;

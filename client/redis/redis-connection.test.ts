@@ -34,6 +34,18 @@ describe('a connection to Redis', () => {
     });
   }
 
+  it('refuses a reply that announces gigabytes', async () => {
+    await using server = createServer((socket) =>
+      socket.once('data', () => socket.end('$9999999999\r\n')),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+    await using connection = await RedisConnection.open({ host: '127.0.0.1', port }, options);
+    const failure = await connection.call('DUMP', 'long').catch(String);
+    expect(failure).to.include('broke: a reply has more than 1024 MiB');
+  });
+
   it('refuses an endless line', async () => {
     const line = '+'.repeat(2 ** 21);
     await using server = createServer((socket) =>

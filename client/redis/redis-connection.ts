@@ -15,7 +15,7 @@ import {
   unsentBytesMax,
   waitingRepliesMax,
 } from './limits.ts';
-import { type Reply, ReplyError, ReplyParser } from './reply-parser.ts';
+import { LongReplyError, type Reply, ReplyError, ReplyParser } from './reply-parser.ts';
 
 export interface RedisAddress extends Access {
   readonly host: string;
@@ -227,7 +227,11 @@ export class RedisConnection implements AsyncDisposable {
         this.#waiting[this.#answered++]?.(reply);
       }
     } catch (error) {
-      this.#fail(`it doesn't speak the Redis protocol: ${messageOf(error)}`);
+      this.#fail(
+        error instanceof LongReplyError
+          ? `${error.message}: delete or split the longest keys of this server`
+          : `it doesn't speak the Redis protocol: ${messageOf(error)}`,
+      );
       return;
     }
     if (this.#isStreaming) {

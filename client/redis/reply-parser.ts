@@ -1,5 +1,5 @@
 /** Parses replies of the Redis protocol (RESP2), which arrive in chunks of any length. */
-import { lineBytesMax, listDepthMax } from './limits.ts';
+import { lineBytesMax, listDepthMax, replyBytesMax, replyElementsMax } from './limits.ts';
 
 /** An error that the server has returned as a reply. */
 export class ReplyError extends Error {}
@@ -9,6 +9,17 @@ export type Reply = string | number | bigint | null | Buffer | ReplyError | read
 
 /** The other side doesn't speak the Redis protocol. */
 export class ProtocolError extends Error {}
+
+/** A reply exceeds a limit, although it can follow the protocol. */
+export class LongReplyError extends ProtocolError {
+  /** Such as `more than 1024 MiB`. */
+  readonly excess: string;
+
+  constructor(excess: string) {
+    super(`a reply has ${excess}`);
+    this.excess = excess;
+  }
+}
 
 /** The result for a reply whose end has not arrived. */
 const incomplete = Symbol('incomplete');
@@ -31,6 +42,8 @@ export class ReplyParser {
   #bytesMin = 1;
   /** End of an incomplete value in `#chunk`. */
   #valueEnd = 0;
+  /** Sum of the lengths of all lists that have begun in the current reply. */
+  #elements = 0;
 
   /** Bytes that no reply has used yet. */
   get unusedBytes(): number {
@@ -50,6 +63,7 @@ export class ReplyParser {
       while (this.#chunk[this.#at] === lineFeed) this.#at++;
       const start = this.#at;
       this.#valueEnd = 0;
+      this.#elements = 0;
       const reply = this.#parse(0);
       if (reply !== incomplete) {
         this.#bytesMin = 1;
@@ -57,6 +71,9 @@ export class ReplyParser {
       }
       this.#at = start;
       this.#bytesMin = Math.max(this.#valueEnd, this.#chunk.length + 1) - start;
+      if (this.#bytesMin > replyBytesMax) {
+        throw new LongReplyError(`more than ${replyBytesMax / 2 ** 20} MiB`);
+      }
     }
     return undefined;
   }
@@ -101,9 +118,9 @@ export class ReplyParser {
       case 58: // :
         return parseInteger(line);
       case 36: // $
-        return this.#parseText(Number(line));
+        return this.#parseText(parseLength(line));
       case 42: // *
-        return this.#parseList({ length: Number(line), depth: depth + 1 });
+        return this.#parseList({ length: parseLength(line), depth: depth + 1 });
       default:
         throw new ProtocolError(`unexpected ${JSON.stringify(String.fromCharCode(kind) + line)}`);
     }
@@ -124,6 +141,10 @@ export class ReplyParser {
   #parseList({ length, depth }: ListStart): readonly Reply[] | null | typeof incomplete {
     if (depth > listDepthMax) throw new ProtocolError(`more than ${listDepthMax} lists are nested`);
     if (length < 0) return null;
+    this.#elements += length;
+    if (this.#elements > replyElementsMax) {
+      throw new LongReplyError(`more than ${replyElementsMax} elements`);
+    }
     const list: Reply[] = [];
     for (let left = length; left > 0; left--) {
       const reply = this.#parse(depth);
@@ -132,6 +153,13 @@ export class ReplyParser {
     }
     return list;
   }
+}
+
+/** NaN would pass each comparison with a limit. */
+function parseLength(line: string): number {
+  const length = Number(line);
+  if (Number.isInteger(length)) return length;
+  throw new ProtocolError('a value or a list has no length');
 }
 
 function parseInteger(line: string): number | bigint {
