@@ -1,6 +1,6 @@
 /** A store can answer anything, and others can write into its bucket. By default, the pod of a Job has no memory limit. */
 import type { RequestListener } from 'node:http';
-import { pipeline } from 'node:stream';
+import { pipeline, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
@@ -74,5 +74,29 @@ describe('a hostile store', function () {
     using fake = await serveStore((_, response) => response.writeHead(403).end(error));
     const failure = await fake.store.list().catch(String);
     expect(failure).to.contain('No [2J one two').and.to.have.length.below(1_000);
+  });
+
+  for (const status of [301, 302, 303, 307, 308]) {
+    it(`can't send a request to another server with the status ${status}`, async () => {
+      let requests = 0;
+      using other = await serveStore((_, response) => {
+        requests++;
+        response.end(listOf(''));
+      });
+      const headers = { location: `${other.endpoint}/else?signature=secret` };
+      using fake = await serveStore((_, response) => response.writeHead(status, headers).end());
+      const writing = () => fake.store.write('one', Readable.from([blanks(1)]));
+      for (const send of [writing, () => fake.store.list()]) {
+        const failure = await send().then(() => 'sent', String);
+        expect(failure).to.contain(`redirects the request to ${other.endpoint}/else: `);
+      }
+      expect(requests).to.equal(0);
+    });
+  }
+
+  it('has its own text reported if its redirect has no location, as with AWS in another region', async () => {
+    const error = '<Code>PermanentRedirect</Code><Message>Use the specified endpoint.</Message>';
+    using fake = await serveStore((_, response) => response.writeHead(301).end(error));
+    expect(await fake.store.list().catch(String)).to.contain('PermanentRedirect Use the specified');
   });
 });

@@ -170,7 +170,10 @@ export class S3Store implements BackupStore {
     await this.#send({ method: 'POST', key, query: { uploadId }, body, result });
   }
 
-  /** Sends a request, and repeats it while the store has no answer or an error of its own. */
+  /**
+   * Sends a request, and repeats it while the store has no answer or an error of its own.
+   * It follows no redirect, because another host would get the data and the session token.
+   */
   async #send({ method, key, query = {}, body, range, result }: S3Request): Promise<S3Answer> {
     const path = key === '' ? '' : `/${key.split('/').map(encodeURIComponent).join('/')}`;
     const parameters = new URLSearchParams(query).toString();
@@ -183,7 +186,7 @@ export class S3Store implements BackupStore {
     for (let attempt = 1; ; attempt++) {
       const signal = AbortSignal.timeout(s3TimeoutMs);
       const answer = await this.#client
-        .fetch(url, { method, headers, signal, ...content, ...avoidHttp2() })
+        .fetch(url, { method, headers, signal, redirect: 'manual', ...content, ...avoidHttp2() })
         .then((response) => readAnswer(response, { method, result }))
         .catch((error: Error) => error);
       if (answer === undefined) {
@@ -199,7 +202,7 @@ export class S3Store implements BackupStore {
         );
       }
       if (attempt === s3AttemptsMax || !isTemporary(answer)) {
-        if (hasAnswer) throw this.#refused(answer.status, String(answer.content));
+        if (hasAnswer) throw this.#refused(answer);
         const { message, cause } = answer;
         const why = cause instanceof Error ? cause.message : message;
         throw new BackupError(`${this.name} doesn't answer: ${quoteMessage(why)}`);
@@ -208,7 +211,15 @@ export class S3Store implements BackupStore {
     }
   }
 
-  #refused(status: number, text: string): Error {
+  #refused({ status, headers, content }: S3Answer): Error {
+    // The query of a location can contain a signature.
+    const location = headers.get('location')?.replace(/\?.*/, '');
+    if (status < 400 && location !== undefined) {
+      return new BackupError(
+        `${this.name} redirects the request to ${quoteMessage(location)}: if you trust that server, name it in AWS_ENDPOINT_URL, or in s3.endpoint on Kubernetes`,
+      );
+    }
+    const text = String(content);
     const [code = `status ${status}`] = textsOf(text, 'Code');
     if (code === 'NoSuchKey') return new MissingObjectError(`an object is missing in ${this.name}`);
     const [message = ''] = textsOf(text, 'Message');

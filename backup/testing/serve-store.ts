@@ -8,9 +8,10 @@ export async function serveStore(onRequest: RequestListener) {
   const server = createServer(onRequest).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
+  const endpoint = `http://127.0.0.1:${port}`;
   const store = new S3Store({
-    ...{ bucket: 'backups', prefix: 'of/demo', endpoint: `http://127.0.0.1:${port}` },
+    ...{ bucket: 'backups', prefix: 'of/demo', endpoint },
     ...{ region: 'us-east-1', accessKeyId: 'id', secretAccessKey: 'key' },
   });
-  return { store, [Symbol.dispose]: () => server.close().closeAllConnections() };
+  return { store, endpoint, [Symbol.dispose]: () => server.close().closeAllConnections() };
 }
