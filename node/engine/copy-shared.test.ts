@@ -19,4 +19,14 @@ describe('copies out of shared memory', () => {
     shared.fill(1);
     expect([...copy]).to.deep.equal(Array.from({ length: 50 }, (_, index) => index));
   });
+
+  // Only Node.js before 26.4 needs the special case for that.
+  it('can begin above 4 GiB', () => {
+    // Only the written pages need memory.
+    const wide = new Uint8Array(new SharedArrayBuffer(2 ** 32 + 100));
+    for (const from of [2 ** 32 - 2, 2 ** 32, 2 ** 32 + 50]) {
+      wide.set([1, 2, 3], from);
+      expect([...copyOfShared(wide, from, from + 3)], `at ${from}`).to.deep.equal([1, 2, 3]);
+    }
+  });
 });

@@ -5,7 +5,7 @@
 const copy: (this: Uint8Array, to: Uint8Array, at: number, from: number, end: number) => number =
   Buffer.prototype.copy;
 
-/** `copy` cuts a position in its source to 32 bits (seen in Node.js 24). */
+/** Before Node.js 26.4, `copy` cuts a position in its source to 32 bits, and so copies other bytes. */
 const positionMax = 2 ** 32 - 1;
 
 /** Copies bytes [from, end) of `source` to position `at` of `to`. */
