@@ -23,11 +23,11 @@ describe('a cluster with volumes under an admission policy', () => {
   function refuse(
     verb: 'create' | 'replace' | 'delete',
     refused: Resource,
-    findError = (): ApiError | undefined => denial,
+    findError = (_object: unknown): ApiError | undefined => denial,
   ): void {
     const { api } = world.tools;
     const send = async (resource: Resource, ...rest: unknown[]) => {
-      const error = resource === refused ? findError() : undefined;
+      const error = resource === refused ? findError(rest[0]) : undefined;
       if (error !== undefined) throw error;
       return await Reflect.apply(api[verb], api, [resource, ...rest]);
     };
@@ -68,6 +68,25 @@ describe('a cluster with volumes under an admission policy', () => {
       expect(world.list(Pod)).to.have.length(5);
     });
   }
+
+  it('wakes up with its old template while the new one is refused', async () => {
+    refuse('replace', StatefulSet, (set) =>
+      JSON.stringify(set).includes('r-db:new') ? denial : undefined,
+    );
+    const uids = () => world.list(Pod).map(({ metadata }) => metadata.uid ?? '');
+    const stopped = uids();
+    world.editSpec({ image: 'r-db:new', hibernate: true });
+    await world.passMinutes(2);
+    expect(world.list(Pod)).to.have.length(0);
+    for (const uid of stopped) world.tools.history.recordEndedPod(uid);
+    world.editSpec({ hibernate: false });
+    await world.passMinutes(1);
+    const started = uids();
+    await world.passMinutes(3);
+    expect(uids()).to.have.length(4).and.to.eql(started);
+    expect(world.condition('Available')?.status).to.equal('True');
+    expect(world.condition('Degraded')?.message).to.contain(denial.message);
+  });
 
   it('runs all backups although their old Jobs must stay', async () => {
     world.kubernetes.jobs.endOf = () => ({ succeeds: true, output: '{}' });

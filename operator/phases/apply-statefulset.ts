@@ -58,7 +58,12 @@ export async function applyStatefulSet(
   }
   const isReplaced =
     known.metadata.deletionTimestamp === undefined && !hasSameClaims(known, wanted);
-  if (!isReplaced) return applyObject(context, resourceTypes.StatefulSet, wanted, known);
+  if (!isReplaced) {
+    const applied = await applyObject(context, resourceTypes.StatefulSet, wanted, known);
+    // A cluster can hibernate with a refused template, so it must also wake up with one.
+    const isStopped = isOwn(cluster, known) && known.spec?.['replicas'] === 0;
+    return applied ?? (isStopped ? startPods(context, known, wanted) : undefined);
+  }
   if (!makesClaims(wanted) && mustKeepVolumes(context)) {
     return startPods(context, known, wanted);
   }
