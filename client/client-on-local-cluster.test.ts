@@ -284,7 +284,7 @@ function comparable(output: string, cluster: LocalCluster): string {
     shown = shown
       .replaceAll(/ +(?=127\.0\.0\.1|RESP)/g, '  ')
       .replaceAll(`:${grpc}`, `:${7379 + i}`)
-      .replaceAll(`:${resp}`, `:${6379 + i}`);
+      .replaceAll(`:${resp}`, `:${9379 + i}`);
   }
   return shown.replace(/GRPC +RESP/, 'GRPC            RESP');
 }
