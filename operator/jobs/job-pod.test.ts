@@ -52,6 +52,16 @@ describe('the pods of Jobs', () => {
     });
   }
 
+  it('keep Kubernetes from inserting their secret variables into texts of users', async () => {
+    const reference = '$(AWS_SECRET_ACCESS_KEY)';
+    const s3 = { bucket: 'b', secretName: 's3', endpoint: `http://store/${reference}` };
+    world.create({ restoreFrom: { from: { s3 }, backup: `$${reference}` } });
+    await world.settle();
+    const { args, env } = templates()[0]?.spec?.containers[0] ?? {};
+    expect(args?.at(-1)).to.equal('$$$$(AWS_SECRET_ACCESS_KEY)');
+    expect(env?.map(({ value }) => value)).to.include('http://store/$$(AWS_SECRET_ACCESS_KEY)');
+  });
+
   it('have no limits by default, and a change replaces no node', async () => {
     world.create();
     world.createBackup({});

@@ -83,14 +83,16 @@ export function buildJobSpec(
     name: jobContainer,
     image: program.image,
     ...(spec.imagePullPolicy === undefined ? {} : { imagePullPolicy: spec.imagePullPolicy }),
-    args: [...program.args],
+    args: program.args.map(escapeReferences),
     env: [
       { name: 'RDB_ADDRESSES', value: addresses },
       { name: 'RDB_CONNECT_TIMEOUT_MS', value: String(limits.jobConnectMs) },
       { name: 'RDB_CONFIG_DIRECTORY', value: configDirectory },
       ...(moreVariables ?? []),
       ...issuers.environment,
-      ...program.environment,
+      ...program.environment.map((one) =>
+        one.value ? { ...one, value: escapeReferences(one.value) } : one,
+      ),
     ],
     resources: resourcesOf(resources),
     securityContext: {
@@ -131,6 +133,9 @@ export function buildJobSpec(
     },
   };
 }
+
+/** Kubernetes replaces `$(NAME)` with the value of that variable, which can be a secret. */
+const escapeReferences = (text: string): string => text.replaceAll('$', () => '$$');
 
 /** By default there is no limit, because a restore needs the memory of the largest shard of its backup. */
 function resourcesOf(given: SpecJobs['resources']): V1ResourceRequirements {

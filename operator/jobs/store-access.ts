@@ -53,7 +53,6 @@ export function accessStore(
       environment: [
         ...Object.entries(variables).flatMap(([name, value]) => (value ? [{ name, value }] : [])),
         ...keyVariables,
-        // They come last, because Kubernetes replaces $(NAME) in the endpoint with an earlier variable.
         ...loginVariables(secretName),
       ],
       volumes: keyVolumes,
