@@ -1,5 +1,5 @@
 /** Decides whether a deleted shard Lease must wait for volumes that their nodes have not read yet. */
-import { newestFirst } from '@r-db/proto/choose-copy.ts';
+import { newestFirst, type StoredCopyName } from '@r-db/proto/choose-copy.ts';
 import { limits } from '../limits.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { policyForLoss } from '../plan/loss-policy.ts';
@@ -47,25 +47,34 @@ function continueWait(context: Context, wait: VolumeWait): boolean {
   const { acceptance, findings } = context;
   const { shard, kind, names } = wait;
   const waitedMs = measureWaitMs(context, wait);
-  if (names.length === 0 || acceptance.shards.has(shard)) return false;
-  const readers = listReaders(context, wait);
+  if (names.length === 0) return false;
   const isOver = waitedMs >= (kind === 'volumes' ? limits.volumesMs : limits.copiesMs);
-  const needsPerson = kind === 'volumes' && policyForLoss(context) === 'Hold';
-  if (isOver && readers.length === 0 && !needsPerson) return false;
+  const readers = listReaders(context, wait);
   // A crash loop reads forever. Only a person can give it up, because its next attempt can succeed.
   const isAnyBusy = readers.some((name) => !findings.failingReaders.has(name));
-  if (isOver && !isAnyBusy) holdShard(context, wait);
+  if (acceptance.shards.has(shard)) {
+    // The person can have meant only one bad volume, so the shard doesn't begin empty before the others can report.
+    if (!isAnyBusy && (isOver || findNewestCopy(wait) !== undefined)) return false;
+  } else if (isOver && !isAnyBusy) {
+    const needsPerson = kind === 'volumes' && policyForLoss(context) === 'Hold';
+    if (readers.length === 0 && !needsPerson) return false;
+    holdShard(context, wait);
+  }
   for (const name of names) findings.unansweredNodes.add(name);
   return true;
 }
 
-function holdShard({ findings }: Context, { shard, answers, names }: VolumeWait): void {
+function holdShard({ findings }: Context, wait: VolumeWait): void {
+  const { shard, names } = wait;
   findings.lostShards.add(shard);
   findings.heldShards.add(shard);
   for (const name of names) findings.missingVolumes.add(name);
-  const [newest] = answers.flatMap(({ replica }) => replica.storedCopy ?? []).sort(newestFirst);
+  const newest = findNewestCopy(wait);
   if (newest !== undefined) findings.heldCopies.set(shard, newest.member.node);
 }
+
+const findNewestCopy = ({ answers }: VolumeWait): StoredCopyName | undefined =>
+  answers.flatMap(({ replica }) => replica.storedCopy ?? []).sort(newestFirst)[0];
 
 /** The wait begins again when its nodes or the policy change. */
 function measureWaitMs(context: Context, { shard, kind, names }: VolumeWait): number {

@@ -202,10 +202,12 @@ function describeFulfilment(context: Context, open: readonly number[]): string |
  * Returns the accepted shards whose loss still needs the acceptance. If a Lease names the stored copy that
  * continues, the person has accepted that copy, and not its loss.
  */
-function shardsToAccept({ acceptance, findings }: Context): readonly number[] {
+function shardsToAccept({ acceptance, findings, observed }: Context): readonly number[] {
   const { lostShards, chosenCopies } = findings;
   const accepted = [...acceptance.shards];
-  const open = accepted.filter((shard) => lostShards.has(shard) && !chosenCopies.has(shard));
+  // Without a Lease, nobody knows yet whether the shard is lost.
+  const isLost = (shard: number) => lostShards.has(shard) || !observed.shards.has(shard);
+  const open = accepted.filter((shard) => isLost(shard) && !chosenCopies.has(shard));
   // The operator may not have noticed the loss of the other shards yet.
   const isUsed = open.length === 0 || accepted.some((shard) => chosenCopies.has(shard));
   return isUsed ? open : accepted;
