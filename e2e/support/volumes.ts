@@ -103,6 +103,11 @@ export function emptyVolume({ name }: FaultCluster, ordinal: number): void {
   }
 }
 
+/** The next process of the node refuses its volume. */
+export function damageVolume({ name }: FaultCluster, ordinal: number): void {
+  writeFileSync(join(volumeFolder(volumeName(name, ordinal)), 'owner.json'), 'damaged');
+}
+
 /** Until the disposal, the node can't begin a file of its log. After a restart, it stores nothing, as on a full disk. */
 export function blockVolume({ name }: FaultCluster, ordinal: number): Disposable {
   const folder = join(volumeFolder(volumeName(name, ordinal)), 'log');

@@ -10,11 +10,13 @@ import { processOf } from '../support/pods.ts';
 import { nodeOf, type Shard, shardsOf } from '../support/shards.ts';
 import {
   blockVolume,
+  damageVolume,
   deleteVolumes,
   emptyVolume,
   makeVolumes,
   persistence,
   rememberLog,
+  renewVolume,
 } from '../support/volumes.ts';
 
 const stored: FaultCluster = {
@@ -23,6 +25,7 @@ const stored: FaultCluster = {
 const { namespace, name } = stored;
 const kills = 3;
 const againMs = 120_000;
+const acceptance = /kubectl .*accept-data-loss=\S+$/m;
 
 describe('all nodes with volumes end', function volumes() {
   this.timeout((kills + 1) * againMs);
@@ -82,6 +85,19 @@ describe('all nodes with volumes end', function volumes() {
     });
     await scenario.waitUntilInSync();
   };
+  const awaitAdvice = async (pattern: RegExp): Promise<string> => {
+    const messages = 'jsonpath={range .status.conditions[*]}{.message}{"\\n"}{end}';
+    let command = '';
+    await waitUntil(`a condition has the command ${pattern}`, againMs, async () => {
+      const message = await kubectl('get', 'rdb', '-n', namespace, name, '-o', messages);
+      command = pattern.exec(message)?.[0] ?? '';
+      return command !== '';
+    });
+    return command;
+  };
+  const followAdvice = async (commands: string): Promise<void> => {
+    for (const command of commands.split(' && ')) await kubectl(...command.split(' ').slice(1));
+  };
 
   it('killed at once, and one volume stores nothing: the others continue', async () => {
     await rdb('set', 'before', 'kept');
@@ -113,19 +129,13 @@ describe('all nodes with volumes end', function volumes() {
       await killAll(() => {
         for (const reset of resets) reset();
       });
-      const degraded = 'jsonpath={.status.conditions[?(@.type=="Degraded")].message}';
-      let command: string | undefined;
-      await waitUntil('Degraded names the way out', againMs, async () => {
-        const message = await kubectl('get', 'rdb', '-n', namespace, name, '-o', degraded);
-        command = /kubectl (.*accept-data-loss=\S+)$/m.exec(message)?.[1];
-        return command !== undefined;
-      });
+      const command = await awaitAdvice(acceptance);
       const pods = [`pod/${name}-1`, `pod/${name}-2`];
       await kubectl('wait', '-n', namespace, '--for=condition=Ready', '--timeout=60s', ...pods);
       const countWaiting = async () =>
         (await shardsOf(namespace, name)).filter(({ leader }) => leader === undefined).length;
       expect(await countWaiting()).to.equal(1);
-      await kubectl(...String(command).split(' '));
+      await followAdvice(command);
       await waitUntil('the shard continues', againMs, async () => (await countWaiting()) === 0);
       expect(await rdb('get', 'last')).to.contain('older');
     }
@@ -171,6 +181,24 @@ describe('all nodes with volumes end', function volumes() {
         await untilRecovered(scenario, old);
       },
     );
+  });
+
+  it('killed at once, and two volumes are damaged: the conditions guide the repair', async () => {
+    await waitUntilInSync(stored);
+    await rdb('set', 'before the damage', 'kept');
+    const damaged = [0, 2];
+    await killAll(() => {
+      for (const ordinal of damaged) damageVolume(stored, ordinal);
+    });
+    await followAdvice(await awaitAdvice(acceptance));
+    for (const ordinal of damaged) {
+      await followAdvice(
+        await awaitAdvice(RegExp(`kubectl -n \\S+ delete pvc data-${name}-${ordinal} .*`)),
+      );
+      await renewVolume(stored, ordinal);
+    }
+    await waitUntilInSync(stored);
+    expect(await rdb('get', 'before the damage')).to.contain('kept');
   });
 
   it('deleted at once: they return with all data', async () => {
