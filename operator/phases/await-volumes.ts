@@ -56,7 +56,9 @@ function continueWait(context: Context, wait: VolumeWait): boolean {
     // The person can have meant only one bad volume, so the shard doesn't begin empty before the others can report.
     if (!isAnyBusy && (isOver || findNewestCopy(wait) !== undefined)) return false;
   } else if (isOver && !isAnyBusy) {
-    const needsPerson = kind === 'volumes' && policyForLoss(context) === 'Hold';
+    const dropsFailing =
+      findNewestCopy(wait) === undefined && names.some((name) => findings.failingReaders.has(name));
+    const needsPerson = kind === 'volumes' && (policyForLoss(context) === 'Hold' || dropsFailing);
     if (readers.length === 0 && !needsPerson) return false;
     holdShard(context, wait);
   }
@@ -86,7 +88,10 @@ function measureWaitMs(context: Context, { shard, kind, names }: VolumeWait): nu
   return nowMs - tools.history.unchangedSinceMs(subject, state, nowMs);
 }
 
-const listUnreadVolumes = (nodes: readonly ObservedNode[], answers: readonly Holder[]): string[] =>
+export const listUnreadVolumes = (
+  nodes: readonly ObservedNode[],
+  answers: readonly Holder[],
+): string[] =>
   nodes
     .filter(({ pod }) => pod === undefined || usesVolume(pod.spec))
     .map(({ name }) => name)

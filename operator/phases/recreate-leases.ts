@@ -29,7 +29,7 @@ import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { buildShardLease, freshShard } from '../specs/lease-objects.ts';
-import { awaitsOtherVolumes, isWaitingForVolumes } from './await-volumes.ts';
+import { awaitsOtherVolumes, isWaitingForVolumes, listUnreadVolumes } from './await-volumes.ts';
 import { restartVolumeWaits } from './recover-shards.ts';
 import { saveKnownSplits } from './split-shards.ts';
 
@@ -67,6 +67,10 @@ export async function recreateLeases(context: Context): Promise<void> {
       await recreateLease(context, shard, plan[shard] ?? [], [...answers.values()], mayCreate);
     } else if (missing.every((node) => hasVanishedLongAgo(context, node))) {
       findings.awaitingVanished.add(shard);
+      // An acceptance also gives up these volumes, so the advice must name them.
+      const holders = replies.flatMap((reply) => holderOf(reply, shard));
+      const unread = isStored ? listUnreadVolumes(observed.nodes, holders) : [];
+      for (const name of unread) findings.unansweredNodes.add(name);
     }
   });
   if (findings.shardsWithoutLease.size > 0) requestRecheck(findings, limits.failoverSettledMs);

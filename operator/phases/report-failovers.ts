@@ -205,12 +205,11 @@ function describeFulfilment(context: Context, open: readonly number[]): string |
 function shardsToAccept({ acceptance, findings, observed }: Context): readonly number[] {
   const { lostShards, chosenCopies } = findings;
   const accepted = [...acceptance.shards];
-  // Without a Lease, nobody knows yet whether the shard is lost.
-  const isLost = (shard: number) => lostShards.has(shard) || !observed.shards.has(shard);
-  const open = accepted.filter((shard) => isLost(shard) && !chosenCopies.has(shard));
+  const open = accepted.filter((shard) => lostShards.has(shard) && !chosenCopies.has(shard));
   // The operator may not have noticed the loss of the other shards yet.
   const isUsed = open.length === 0 || accepted.some((shard) => chosenCopies.has(shard));
-  return isUsed ? open : accepted;
+  // Without a Lease, nobody knows yet whether a shard is lost. That can last, so it keeps no other shard.
+  return accepted.filter((shard) => !isUsed || open.includes(shard) || !observed.shards.has(shard));
 }
 
 /** True if every node has the accepted template. */

@@ -153,7 +153,8 @@ export function awaitedVolumesText(context: Context): string {
   const awaited = [...awaitedVolumes].map(([shard, volumes]) => {
     const isAccepted = context.acceptance.shards.has(shard);
     const hasFailing = volumes.nodes.some((node) => failingReaders.has(node));
-    return { ...volumes, shard, isAccepted, hasFailing, isEndless: hasFailing && !isAccepted };
+    const isEndless = hasFailing && !isAccepted && volumes.afterwards === 'lost';
+    return { ...volumes, shard, isAccepted, hasFailing, isEndless };
   });
   const listShards = (some: typeof awaited): string => rangesText(some.map(({ shard }) => shard));
   const nodes = [...new Set(awaited.flatMap((one) => one.nodes))].sort();
@@ -177,7 +178,7 @@ export function awaitedVolumesText(context: Context): string {
       'spec.failover.totalLoss: Hold prevents that, unless the volumes of all members are there or you have accepted the loss',
     );
   }
-  if (awaited.some(({ isEndless }) => isEndless)) {
+  if (awaited.some(({ hasFailing, isAccepted }) => hasFailing && !isAccepted)) {
     const failing = namesText(nodes.filter((node) => failingReaders.has(node)));
     texts.push(`Each attempt of ${failing} to read its volume fails, and extends the wait`);
   }

@@ -1,0 +1,116 @@
+/** Each shard has one copy. The volume of `demo-1` is good, but its node is late, or lacks the memory to read it. */
+import { resourceTypes } from '@r-db/kubernetes/resources.ts';
+import { expect } from 'chai';
+import { afterEach, beforeEach, describe, it } from 'mocha';
+import { annotations } from '../object-names.ts';
+import type { TotalLoss } from '../rdbcluster.ts';
+import { defaultSpec, World } from '../testing/world.ts';
+
+const { Lease, Pod } = resourceTypes;
+const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
+const allShards = [0, 1, 2, 3, 4, 5];
+const backOffSeconds = [10, 20, 40, 80, 160, 300, 300, 300];
+
+describe('the good volume of a failing node', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  async function start(totalLoss: TotalLoss): Promise<void> {
+    world.create({ persistence, failover: { ...defaultSpec.failover, totalLoss } });
+    await world.settle();
+  }
+
+  function deleteLeases(shards: readonly number[]): void {
+    for (const shard of shards) {
+      world.api.objects.delete(Lease, world.get(Lease, `demo-shard-${shard}`) as never);
+    }
+  }
+
+  function endPod(): void {
+    world.tools.history.recordEndedPod(world.get(Pod, 'demo-1').metadata.uid ?? '');
+    world.kubernetes.removePod('demo-1');
+  }
+
+  function reportState(state: object): void {
+    const terminated = { finishedAt: new Date(world.nowMs()).toISOString(), reason: 'OOMKilled' };
+    const containerStatuses = [{ name: 'node', restartCount: 5, state, lastState: { terminated } }];
+    const { status } = world.get(Pod, 'demo-1');
+    world.edit(
+      Pod,
+      'demo-1',
+      (pod) => ({ ...pod, status: { ...status, containerStatuses } }),
+      'status',
+    );
+  }
+
+  async function crashWhileReading(): Promise<void> {
+    const { kubernetes } = world;
+    kubernetes.restartContainer('demo-1');
+    reportState({ running: {} });
+    const hasLease = (shard: number) => world.find(Lease, `demo-shard-${shard}`) !== undefined;
+    const replicas = kubernetes.copies.report('demo-1', allShards.length, hasLease);
+    const answer = world.answerOf(
+      'demo-1',
+      replicas.map(({ storedCopy: _, ...one }) => one),
+    );
+    world.answers.set('demo-1', { ...answer, ...kubernetes.lastMemberOf('demo-1') });
+    await world.passMinutes(0);
+    world.answers.delete('demo-1');
+    reportState({ waiting: { reason: 'CrashLoopBackOff' } });
+  }
+
+  async function expectNoLoss(): Promise<void> {
+    world.kubernetes.restartContainer('demo-1');
+    world.kubernetes.broken.delete('demo-1');
+    await world.passMinutes(2);
+    expect(world.kubernetes.copies.losses).to.eql([]);
+  }
+
+  for (const deleted of [[], allShards]) {
+    it(`survives long back-offs with Reset, and ${deleted.length} deleted Leases`, async () => {
+      await start('Reset');
+      world.kubernetes.breakPod('demo-1');
+      for (const node of ['demo-0', 'demo-2']) world.kubernetes.restartContainer(node);
+      deleteLeases(deleted);
+      for (const seconds of backOffSeconds) {
+        await crashWhileReading();
+        world.offsetMs += (seconds % 60) * 1_000;
+        await world.passMinutes(Math.floor(seconds / 60));
+      }
+      await expectNoLoss();
+    });
+  }
+
+  it('survives a used acceptance, while another accepted shard has no Lease', async () => {
+    await start('Hold');
+    world.kubernetes.breakPod('demo-0');
+    deleteLeases([0]);
+    world.kubernetes.copies.loseVolume('demo-1');
+    endPod();
+    world.annotate({ [annotations.acceptDataLoss]: '0,2-3' });
+    await world.passMinutes(15);
+    expect(world.eventReasons()).to.include('ShardsReset');
+    expect(world.cluster.metadata.annotations?.[annotations.acceptDataLoss]).to.equal('0');
+    world.kubernetes.broken.add('demo-1');
+    endPod();
+    await world.passMinutes(13);
+    await expectNoLoss();
+  });
+
+  it('is named in the advice that would give it up together with a vanished pod', async () => {
+    await start('Hold');
+    world.kubernetes.broken.add('demo-0');
+    world.kubernetes.removePod('demo-0');
+    world.kubernetes.breakPod('demo-1');
+    await crashWhileReading();
+    world.kubernetes.restartContainer('demo-2');
+    world.kubernetes.nodesAct = false;
+    deleteLeases(allShards);
+    world.restartOperator();
+    await world.passMinutes(12);
+    expect(world.condition('Degraded')?.message).to.contain('waiting for demo-0, demo-1. Only if');
+  });
+});
