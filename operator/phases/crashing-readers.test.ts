@@ -100,6 +100,17 @@ describe('the good volume of a failing node', () => {
     await expectNoLoss();
   });
 
+  it('can be given up without withdrawing an acceptance that still waits', async () => {
+    await start('Hold');
+    world.kubernetes.breakPod('demo-0');
+    deleteLeases([0]);
+    world.annotate({ [annotations.acceptDataLoss]: '0' });
+    world.kubernetes.broken.add('demo-1');
+    endPod();
+    await world.passMinutes(12);
+    expect(world.condition('Degraded')?.message).to.contain(`${annotations.acceptDataLoss}=0,2-3`);
+  });
+
   it('is named in the advice that would give it up together with a vanished pod', async () => {
     await start('Hold');
     world.kubernetes.broken.add('demo-0');

@@ -77,7 +77,7 @@ export function leasesText(context: Context): string {
   if (awaitingVanished.size === 0) return text;
   return (
     `${text}. Only if the old processes of vanished pods have ended, and these nodes don't return, ` +
-    `continue without their copies: ${acceptCommand(context, rangesText([...awaitingVanished]))}`
+    `continue without their copies: ${acceptShardsCommand(context, awaitingVanished)}`
   );
 }
 
@@ -117,21 +117,21 @@ export function heldText(context: Context): string {
     const nodes = [...new Set(heldCopies.values())].sort();
     texts.push(
       `Shards ${shards} have stored copies on ${namesText(nodes)}, which can lack later writes. To continue with ` +
-        `them: ${acceptCommand(context, shards)}`,
+        `them: ${acceptShardsCommand(context, heldCopies.keys())}`,
     );
   }
   if (heldEligible.size > 0) {
     const shards = rangesText([...heldEligible]);
     texts.push(
       `The last leader of shards ${shards} has vanished, and may still serve. Other nodes have all data, so don't ` +
-        `delete their pods. Once the old process has ended, continue with them: ${acceptCommand(context, shards)}`,
+        `delete their pods. Once the old process has ended, continue with them: ${acceptShardsCommand(context, heldEligible)}`,
     );
   }
   if (empty.length > 0) {
     const shards = rangesText(empty);
     texts.push(
       `Shards ${shards} have ${missingVolumes.size > 0 ? 'no other copy' : 'lost every copy'}. ` +
-        `To restart them with empty data: ${acceptCommand(context, shards)}`,
+        `To restart them with empty data: ${acceptShardsCommand(context, empty)}`,
     );
   }
   return linesText(texts);
@@ -190,10 +190,19 @@ export function awaitedVolumesText(context: Context): string {
       ...(copied.length > 0 ? ['continue with other copies, which can lack later writes'] : []),
       ...(empty.length > 0 ? [`restart shards ${listShards(empty)} with empty data`] : []),
     ];
-    const command = acceptCommand(context, listShards(offered));
+    const command = acceptShardsCommand(
+      context,
+      offered.map(({ shard }) => shard),
+    );
     texts.push(`Only if these volumes are lost, ${effects.join(', and ')}: ${command}`);
   }
   return linesText(texts);
+}
+
+/** The command overwrites the annotation, so it repeats the accepted shards that still wait. */
+function acceptShardsCommand(context: Context, shards: Iterable<number>): string {
+  const all = new Set([...context.acceptance.shards, ...shards]);
+  return acceptCommand(context, rangesText([...all]));
 }
 
 function acceptCommand({ cluster }: Context, value: string): string {

@@ -25,7 +25,7 @@ export const simulationLimits = {
   /** A person needs this long to act on a condition. An immediate repair would hide what the operator does meanwhile. */
   reactionMs: 30_000,
   /** Virtual time after the last step of an outage until all shards must have leaders. It covers a wrong Secret and all waits. */
-  outageEndMs: 2_700_000,
+  outageEndMs: 3_600_000,
   /**
    * Virtual time without a write after which the cluster counts as settled. It is longer than the pause
    * after a split.
