@@ -1,7 +1,7 @@
 /** Decides which connections and tunnels get one of the limited places of the gRPC port. */
 import type { Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
-import { WaitingLogins } from '../access/waiting-logins.ts';
+import { ConnectionsByAddress } from '../access/connections-by-address.ts';
 import { endedSessionMs, tunnelsShare } from './limits.ts';
 
 /** The same for a socket, for TLS on it, and for its HTTP/2 session. */
@@ -19,7 +19,7 @@ export class ConnectionPlaces {
   readonly #options: PlacesOptions;
   readonly #open = new Map<string, Socket>();
   readonly #sessions = new Map<string, { readonly session: Http2Session; endedMs?: number }>();
-  readonly #waiting = new WaitingLogins<string>();
+  readonly #waiting = new ConnectionsByAddress<string>();
 
   constructor(options: PlacesOptions) {
     this.#options = options;

@@ -2,8 +2,9 @@
  * Admits connections of Redis clients to one thread. All threads share the places of a node. If none is free,
  * a connection without a login gives way, at the thread that has the most of them.
  */
+
+import { ConnectionsByAddress } from '../access/connections-by-address.ts';
 import { accessLimits } from '../access/limits.ts';
-import { WaitingLogins } from '../access/waiting-logins.ts';
 import { serverLimits } from '../runtime/limits.ts';
 import type { ThreadStatistics } from '../runtime/statistics.ts';
 import type { Services } from './resp-context.ts';
@@ -17,9 +18,9 @@ type PlaceServices = Pick<Services, 'settings' | 'users' | 'statistics'>;
 export class ClientPlaces {
   readonly #services: PlaceServices;
   readonly #row: ThreadStatistics;
-  readonly #strangers = new WaitingLogins<Stranger>();
+  readonly #strangers = new ConnectionsByAddress<Stranger>();
   /** Those of them whose input has piled up. */
-  readonly #backlogged = new WaitingLogins<Stranger>();
+  readonly #backlogged = new ConnectionsByAddress<Stranger>();
   /** This thread has borrowed a place since the last `closeSurplus`. */
   #hasBorrowed = false;
 

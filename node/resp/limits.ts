@@ -117,6 +117,11 @@ export const inputLimits = {
   readAheadHeapShare: 1 / 4,
   /** A read-ahead also ends at this part of the data budget. Larger: its buffers make a node refuse writes or evict keys. */
   readAheadBudgetShare: 3 / 4,
+  /**
+   * TLS connections of a thread whose input can begin to pile up while the process is full. Each keeps up to 150 KiB.
+   * Fewer: a small pool of pipelining clients loses connections.
+   */
+  backlogsWhenFullMax: 64,
   /** Input is spooled after its client has read no reply for this time. Shorter: clients that do read take memory. */
   spoolAfterMs: 100,
   /** With its header, a block fits into 256 KiB. Larger: each slow reader takes more memory. */

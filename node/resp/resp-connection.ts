@@ -143,7 +143,7 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
   /** False: no command may run now. */
   get runs(): boolean {
     const waits = this.#runner.blocked !== undefined || this.#output.isBlocked;
-    const isOpen = this.#closingSinceMs === 0 && !this.#closed;
+    const isOpen = this.#closingSinceMs === 0 && !this.#closed && !this.#socket.destroyed;
     return !waits && isOpen && !this.#roomless.hasCommand;
   }
 
@@ -263,7 +263,8 @@ export class RespConnection implements ChunkSender, SocketListener, RunnerOwner,
     if (runner.consumed > 0) this.#begunMs = 0;
     let at = runner.consumed;
     const moreBytes = (fromHeld ? 0 : end - at) + this.#comingBytes;
-    if (runner.blocked === 'later' && at < end && !this.#held.reserve(moreBytes)) {
+    const lacksRoom = runner.blocked === 'later' && at < end && !this.#held.reserve(moreBytes);
+    if (lacksRoom && !this.#context.unsent.isFlooded) {
       // There is no memory to store the rest, so run it now and accept a longer turn.
       commands += this.#guard.run(base + at, end - at, nowMs, monotonicMs, true);
       at += runner.consumed;

@@ -23,6 +23,8 @@ export interface RespOptions {
   readonly any?: AnyPort;
   /** Memory bounds of the whole node. Default: those of a small node. */
   readonly bounds?: Pick<ServingMemory, 'inputBytes' | 'outputBytes'>;
+  /** Whether the process is close to its memory limit. Default: never. */
+  readonly isProcessFull?: (() => boolean) | undefined;
   /** Shorter times for tests. */
   readonly times?: Times;
 }

@@ -22,6 +22,7 @@ import { ConnectionDrain } from './connection-drain.ts';
 import { answerQuestion } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
 import { InputAllowance } from './input-allowance.ts';
+import { InputBacklogs } from './input-backlogs.ts';
 import { Intake } from './intake.ts';
 import { inputLimits } from './limits.ts';
 import { MovedChannels } from './moved-channels.ts';
@@ -68,6 +69,7 @@ export class RespServer {
   readonly #brokenWaiters = new BrokenWaiters(this.#connections);
   readonly #movedChannels: MovedChannels;
   readonly #places: ClientPlaces;
+  readonly #backlogs: InputBacklogs;
   /** All open ports. `direct` and `any` come first. */
   readonly #listeners: Listeners[] = [];
   readonly #timer: NodeJS.Timeout;
@@ -91,6 +93,7 @@ export class RespServer {
     this.#statistics = statistics;
     this.#movedChannels = new MovedChannels(services, this.#connections);
     this.#places = new ClientPlaces(services, statistics);
+    this.#backlogs = new InputBacklogs(statistics, options.isProcessFull ?? (() => false));
     this.#times = options.times ?? serverLimits;
     const bounds = options.bounds ?? smallBounds;
     const allowance = new InputAllowance({
@@ -382,6 +385,7 @@ export class RespServer {
     const connection = new RespConnection(this.#context, { socket, tcp, handle, client, router });
     limitStrangerRecords(socket, client);
     socket.on(backlogEvent, this.#places.addBacklog.bind(this.#places, newcomer));
+    this.#backlogs.watchSocket(socket);
     this.#connections.set(client.id, connection);
     newcomer.connection = connection;
     client.endLoginWait = this.#places.removeStranger.bind(this.#places, newcomer);

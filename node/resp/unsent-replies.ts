@@ -34,6 +34,8 @@ export class UnsentReplies {
   #bytes = 0;
   /** The part of them that waits for commits. */
   #heldBytes = 0;
+  /** Bytes of the readers that were cut off in this turn of the event loop. Their sockets keep them until its end. */
+  #droppedBytes = 0;
 
   constructor(options: UnsentRepliesOptions) {
     this.#options = options;
@@ -41,6 +43,11 @@ export class UnsentReplies {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** True: the bound only holds if this turn ends soon. */
+  get isFlooded(): boolean {
+    return this.#droppedBytes > this.#options.bytesMax;
   }
 
   /**
@@ -120,9 +127,19 @@ export class UnsentReplies {
 
   /** Disconnects a client because it reads too slowly. */
   cutOff(reader: SlowReader): void {
+    this.#countDropped(this.#readers.get(reader) ?? 0);
     this.delete(reader);
     this.#options.statistics.add('slowConsumers', 1);
     reader.destroy();
+  }
+
+  #countDropped(bytes: number): void {
+    if (this.#droppedBytes === 0 && bytes > 0) {
+      setImmediate(() => {
+        this.#droppedBytes = 0;
+      });
+    }
+    this.#droppedBytes += bytes;
   }
 
   #count(bytes: number): void {

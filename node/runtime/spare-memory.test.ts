@@ -47,6 +47,15 @@ describe('spare memory', () => {
     expect(countAfter({ free: 10 })).to.equal(2);
   });
 
+  it('calls the process full only if a collection leaves little memory', () => {
+    Object.assign(state, { free: 40, garbage: 60 });
+    expect([spare.isProcessFull(), state.collections]).to.deep.equal([false, 0]);
+    state.free = 10;
+    expect([spare.isProcessFull(), state.collections]).to.deep.equal([false, 1]);
+    state.free = 10;
+    expect(spare.isProcessFull()).to.equal(true);
+  });
+
   it('never refuses the replies to writes because of garbage', () => {
     spare.canGrow(read);
     state.garbage = 30;

@@ -72,6 +72,11 @@ export class SpareMemory {
     return isKept || this.#memory.freeBytes() >= garbageBytesMin;
   }
 
+  /** Like the opposite of `keepReserve`, but it collects no garbage while the process can still grow a little. */
+  isProcessFull(): boolean {
+    return this.#memory.freeBytes() < garbageBytesMin && !this.keepReserve();
+  }
+
   #makeRoom(bytes: number, { isUrgent }: { readonly isUrgent: boolean }): boolean {
     const freeBytes = this.#memory.freeBytes();
     if (bytes <= freeBytes) return true;

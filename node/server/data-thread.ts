@@ -267,6 +267,7 @@ class DataThread {
         endsBatches: thread === replicationHome,
         certificates: this.#start.certificates,
         bounds,
+        isProcessFull: () => spare.isProcessFull(),
         ...(thread === replicationHome ? { any: this.#anyPort(spare) } : {}),
       });
       if (thread !== replicationHome) {

@@ -65,6 +65,12 @@ export function readWaiting(stream: Readable): Buffer | null {
   return copyChunks(chunks);
 }
 
+/** Discards the bytes that wait in a destroyed stream. No listener gets them. */
+export function dropWaiting(stream: Readable): void {
+  stream.removeAllListeners('data');
+  while (stream.read() !== null);
+}
+
 /** The stream stops reading when this many bytes wait in it. Node.js has that option only for new streams. */
 export function limitReadAhead(stream: Readable, bytes: number): void {
   Object.assign(Reflect.get(stream, '_readableState'), { highWaterMark: bytes });

@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
 import { runTestProgram } from '../server/testing/run-program.ts';
+import { backlogEvent, destroyWithInput } from './guard-tls.ts';
 import { limits } from './limits.ts';
 import { StreamSocket } from './stream-socket.ts';
 import { connectForRecords, updateKeys } from './testing/tls-records.ts';
@@ -94,6 +95,28 @@ describe('an accepted TLS connection', () => {
       const { bytesRead } = tcp;
       for (const end of [socket, client, plain]) end.destroy();
       expect(bytesRead).to.be.below(4 * limits.inputBytes);
+    });
+
+    it(`can drop its waiting input before it has closed (certificates: ${clients})`, async () => {
+      const acceptor = new TlsAcceptor({ ...certificates, clients });
+      const { promise: accepted, resolve: onAccepted, reject } = Promise.withResolvers<Socket>();
+      await using server = createServer({ pauseOnConnect: true }, (socket) =>
+        acceptor.accept(socket, { onAccepted, onPlain: reject, onFailure: reject }),
+      );
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const { port } = server.address() as AddressInfo;
+      const client = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false });
+      client.on('error', () => {}).write(Buffer.alloc(2 ** 20));
+      const [tcp] = (await once(server, 'connection')) as [Socket];
+      const socket = await accepted;
+      socket.on('data', () => expect.fail('dropped input was delivered')).pause();
+      socket.read(0);
+      await once(socket, backlogEvent);
+      for (let left = 10; left > 0; left--) await nextTurn();
+      destroyWithInput(socket);
+      const waiting = [socket.readableLength, tcp.readableLength];
+      client.destroy();
+      expect(waiting).to.deep.equal([0, 0]);
     });
   }
 

@@ -1,11 +1,14 @@
 /** Bounds the input of a TLS connection that never arrives as data, so that no other limit counts it. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { pushCompactly } from './compact-chunks.ts';
+import { dropWaiting, pushCompactly } from './compact-chunks.ts';
 import { limits } from './limits.ts';
 
 /** A guarded socket emits this event when it stops to read ahead. It then keeps far more memory than an idle one. */
 export const backlogEvent = 'backlog';
+
+/** `destroyWithInput` emits this event, for the streams below a socket. */
+export const dropEvent = 'dropInput';
 
 /** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
 export function guardTls(socket: TLSSocket): TLSSocket {
@@ -29,6 +32,13 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   };
   // These events are the only signs of the messages KeyUpdate and NewSessionTicket of TLS 1.3.
   return socket.on('keylog', countSecret).on('session', countSecret);
+}
+
+/** Like `destroy`, which keeps the waiting input until the end of the turn. One turn can read from all connections. */
+export function destroyWithInput(socket: Socket): void {
+  socket.destroy();
+  dropWaiting(socket);
+  socket.emit(dropEvent);
 }
 
 /** The TCP sockets that have emitted `close`. Their property `closed` is true earlier. */

@@ -3,7 +3,8 @@ import { Duplex } from 'node:stream';
 import { ChainGate } from '@r-db/tls/chain-gate.ts';
 import { guardAlerts } from '@r-db/tls/guard-alerts.ts';
 import { checkHellos, hasEncryptedRecord } from './client-hello.ts';
-import { copyChunks, limitReadAhead, readWaiting } from './compact-chunks.ts';
+import { copyChunks, dropWaiting, limitReadAhead, readWaiting } from './compact-chunks.ts';
+import { dropEvent } from './guard-tls.ts';
 import { limits } from './limits.ts';
 
 export interface RelayListener {
@@ -89,6 +90,7 @@ export class RelayedSocket extends Duplex {
       Object.defineProperty(secure, name, { value: socket[name] });
     }
     guardAlerts(secure, this);
+    secure.on(dropEvent, () => dropWaiting(socket.destroy()));
     socket.off('readable', this.#onReadable);
     socket.on('data', (bytes: Buffer) => this.#passPieces(bytes));
     this.on('resume', () => this._read());

@@ -55,6 +55,7 @@ export interface ServeOptions {
   readonly users?: UserTable;
   readonly times?: Times;
   readonly bounds?: RespOptions['bounds'];
+  readonly isProcessFull?: RespOptions['isProcessFull'];
   readonly certificates?: RespOptions['certificates'];
   readonly pubsubBounds?: Pick<PubSubOptions, 'queuedBytesMax' | 'subscriptionBytesMax'>;
   /** Makes the router of the port `any`. Undefined: the port is closed. */
@@ -154,6 +155,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
         port,
         reusePort,
         certificates: options.certificates,
+        isProcessFull: options.isProcessFull,
         ...(any === undefined
           ? {}
           : { any: { port: 0, makeRouter: (context) => any(services, context) } }),

@@ -1,8 +1,8 @@
 /**
- * Connections that have not logged in. They give way when a port is full, because otherwise anybody could keep all
- * users out with idle connections. The address that has the most of them loses its oldest one.
+ * Connections that must give way if there are too many, such as those without a login on a full port. The address
+ * that has the most of them loses its oldest one, so a flood hits its own sender first.
  */
-export class WaitingLogins<Connection> {
+export class ConnectionsByAddress<Connection> {
   /** The connections of each address, the oldest first. */
   readonly #byAddress = new Map<string, Set<Connection>>();
   readonly #addresses = new Map<Connection, string>();
@@ -17,7 +17,7 @@ export class WaitingLogins<Connection> {
     this.#addresses.set(connection, address);
   }
 
-  /** Called after a login, and when a connection ends. Does nothing for an unknown connection. */
+  /** Does nothing for an unknown connection. */
   delete(connection: Connection): void {
     const address = this.#addresses.get(connection);
     if (address === undefined) return;
@@ -37,7 +37,7 @@ export class WaitingLogins<Connection> {
     return [...(this.#byAddress.get(address) ?? [])];
   }
 
-  /** Removes and returns the connection that the caller must close. Undefined: all have logged in. */
+  /** Removes and returns the connection that the caller must close. Undefined: there is none. */
   takeLeastWanted(): Connection | undefined {
     let most: ReadonlySet<Connection> = new Set();
     for (const ofAddress of this.#byAddress.values()) {
