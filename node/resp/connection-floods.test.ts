@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { connect as connectPlain } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect } from 'chai';
@@ -24,43 +25,47 @@ async function openConnections({ port }: Served, count: number): Promise<TLSSock
   return sockets;
 }
 
-async function sendCommands({ port }: Served, ...commands: string[][]): Promise<string> {
+async function sendCommands({ port }: Served, ...commands: string[][]): Promise<void> {
   const socket = connect({ port, host: '127.0.0.1', ca });
   socket.write([...commands, ['QUIT']].map((command) => encode(command)).join(''));
-  return (await socket.toArray()).join('');
+  await socket.toArray();
 }
 
 async function awaitCount(served: Served, name: 'inputBytes' | 'slowConsumers', count: number) {
   while (served.statistics.sum(name) < count) await nextTurn();
 }
 
-describe('pipelines of many TLS connections that read no replies', () => {
+async function countReadsAfterClose({ statistics, engine }: Served): Promise<number> {
+  while (statistics.connections() > 0) await nextTurn();
+  return engine.readStatistics().keys;
+}
+
+describe('pipelines whose replies nobody reads', () => {
   const value = 'v'.repeat(15_000);
   const reads = encode(['GET', 'k']).toString().repeat(700);
 
-  /** Returns the length of all replies that the server has made. */
-  async function measureReplies(connections: number, outputBytes: number): Promise<number> {
-    const bounds = { inputBytes: 2 ** 16, outputBytes };
+  it('cause few replies in a turn that reads from many TLS connections', async () => {
+    const bounds = { inputBytes: 2 ** 16, outputBytes: 2 ** 20 };
     await using served = await serveResp({ certificates, bounds });
     await sendCommands(served, ['SET', 'k', value]);
-    // As for commands that can't be stored, the time never interrupts a single pipeline.
-    if (connections === 1) served.services.time.isOverAfter = () => false;
-    const sockets = await openConnections(served, connections);
+    const sockets = await openConnections(served, 200);
     const inputBytes = served.statistics.sum('inputBytes');
     for (const socket of sockets) socket.write(reads);
-    await awaitCount(served, 'inputBytes', inputBytes + connections * reads.length);
+    await awaitCount(served, 'inputBytes', inputBytes + sockets.length * reads.length);
     for (const socket of sockets) socket.destroy();
-    while (served.statistics.connections() > 0) await nextTurn();
-    const info = await sendCommands(served, ['INFO', 'stats']);
-    return Number(/keyspace_hits:(\d+)/.exec(info)?.[1]) * value.length;
-  }
-
-  it('cause few replies in the turn that reads them all', async () => {
-    expect(await measureReplies(200, 2 ** 20)).to.be.below(30 * 2 ** 20);
+    expect((await countReadsAfterClose(served)) * value.length).to.be.below(30 * 2 ** 20);
   });
 
-  it('end as soon as their connection is cut off', async () => {
-    expect(await measureReplies(1, 2 ** 14)).to.be.below(2 ** 20);
+  it('end as soon as their connection is broken', async () => {
+    await using served = await serveResp();
+    // As for commands that can't be stored, the time never interrupts the pipeline.
+    served.services.time.isOverAfter = () => false;
+    const socket = connectPlain(served.port, '127.0.0.1');
+    socket.write(encode(['SET', 'k', value]));
+    await once(socket, 'data');
+    socket.write(reads);
+    socket.resetAndDestroy();
+    expect(await countReadsAfterClose(served)).to.be.within(1, 100);
   });
 });
 
