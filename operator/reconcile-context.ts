@@ -193,6 +193,8 @@ export interface Findings {
   readonly awaitingVanished: Set<number>;
   /** Nodes whose processes repeatedly end before they have read their volumes. */
   readonly failingReaders: Set<string>;
+  /** Nodes that can have tried to read their volumes within `limits.volumesMs`, and all of `failingReaders`. */
+  readonly retryingReaders: Set<string>;
   /** Shards whose Lease is older than one that a node has seen. */
   readonly outdatedShards: Set<number>;
   /** Shards that seem lost, although a member of their in-sync set answers. */
@@ -248,6 +250,7 @@ export function newFindings(): Findings {
     awaitedVolumes: new Map(),
     awaitingVanished: new Set(),
     failingReaders: new Set(),
+    retryingReaders: new Set(),
     outdatedShards: new Set(),
     livingShards: new Set(),
     silentNodes: new Set(),

@@ -57,7 +57,8 @@ function continueWait(context: Context, wait: VolumeWait): boolean {
     if (!isAnyBusy && (isOver || findNewestCopy(wait) !== undefined)) return false;
   } else if (isOver && !isAnyBusy) {
     const dropsFailing =
-      findNewestCopy(wait) === undefined && names.some((name) => findings.failingReaders.has(name));
+      findNewestCopy(wait) === undefined &&
+      names.some((name) => findings.retryingReaders.has(name));
     const needsPerson = kind === 'volumes' && (policyForLoss(context) === 'Hold' || dropsFailing);
     if (readers.length === 0 && !needsPerson) return false;
     holdShard(context, wait);

@@ -46,7 +46,7 @@ describe('the good volume of a failing node', () => {
     );
   }
 
-  async function crashWhileReading(): Promise<void> {
+  async function crashWhileReading(minutes = 0): Promise<void> {
     const { kubernetes } = world;
     kubernetes.restartContainer('demo-1');
     reportState({ running: {} });
@@ -57,7 +57,7 @@ describe('the good volume of a failing node', () => {
       replicas.map(({ storedCopy: _, ...one }) => one),
     );
     world.answers.set('demo-1', { ...answer, ...kubernetes.lastMemberOf('demo-1') });
-    await world.passMinutes(0);
+    await world.passMinutes(minutes);
     world.answers.delete('demo-1');
     reportState({ waiting: { reason: 'CrashLoopBackOff' } });
   }
@@ -69,18 +69,73 @@ describe('the good volume of a failing node', () => {
     expect(world.kubernetes.copies.losses).to.eql([]);
   }
 
+  async function crashRepeatedly(afterAttempt = (_seconds: number) => {}): Promise<void> {
+    for (const seconds of backOffSeconds) {
+      await crashWhileReading();
+      afterAttempt(seconds);
+      world.offsetMs += (seconds % 60) * 1_000;
+      await world.passMinutes(Math.floor(seconds / 60));
+    }
+  }
+
+  async function crashSilently(attempts: number): Promise<void> {
+    for (let attempt = 0; attempt < attempts; attempt++) {
+      world.kubernetes.restartContainer('demo-1');
+      reportState({ waiting: { reason: 'CrashLoopBackOff' } });
+      await world.passMinutes(5);
+    }
+  }
+
   for (const deleted of [[], allShards]) {
-    it(`survives long back-offs with Reset, and ${deleted.length} deleted Leases`, async () => {
-      await start('Reset');
-      world.kubernetes.breakPod('demo-1');
-      for (const node of ['demo-0', 'demo-2']) world.kubernetes.restartContainer(node);
-      deleteLeases(deleted);
-      for (const seconds of backOffSeconds) {
-        await crashWhileReading();
-        world.offsetMs += (seconds % 60) * 1_000;
-        await world.passMinutes(Math.floor(seconds / 60));
-      }
-      await expectNoLoss();
+    describe(`with Reset, and ${deleted.length} deleted Leases`, () => {
+      beforeEach(async () => {
+        await start('Reset');
+        world.kubernetes.breakPod('demo-1');
+        for (const node of ['demo-0', 'demo-2']) world.kubernetes.restartContainer(node);
+        deleteLeases(deleted);
+      });
+
+      it('survives long back-offs', async () => {
+        await crashRepeatedly();
+        await expectNoLoss();
+      });
+
+      it('survives a restart of the operator', async () => {
+        await crashRepeatedly((seconds) => {
+          if (seconds === 160) world.restartOperator();
+        });
+        await expectNoLoss();
+      });
+
+      it('waits for a person if the operator gets no answer during the attempts', async () => {
+        await crashSilently(5);
+        expect(world.kubernetes.copies.losses).to.eql([]);
+        const messages = world.cluster.status?.conditions?.map(({ message }) => message);
+        const shards = /accept-data-loss=([\d-]+)/.exec(`${messages}`)?.[1] ?? '';
+        world.annotate({ [annotations.acceptDataLoss]: shards });
+        await crashSilently(3);
+        expect(world.eventReasons()).to.include('ShardsReset');
+      });
+
+      it('survives the replacement of its crashing pod', async () => {
+        await crashRepeatedly();
+        endPod();
+        await world.passMinutes(3);
+        await expectNoLoss();
+      });
+
+      it('survives the replacement of its pod during a long read', async () => {
+        await crashWhileReading(11);
+        endPod();
+        await world.passMinutes(3);
+        await expectNoLoss();
+      });
+
+      it('is given up after its attempts have ended', async () => {
+        await crashSilently(3);
+        await world.passMinutes(18);
+        expect(world.eventReasons()).to.include('ShardsReset');
+      });
     });
   }
 

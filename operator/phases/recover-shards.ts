@@ -19,7 +19,7 @@ import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
 import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
-import { findReadingNodes, recordFailingReaders } from '../plan/reading-nodes.ts';
+import { findReadingNodes, recordReaders } from '../plan/reading-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { reloadLoss, writeShard } from './reload-loss.ts';
@@ -50,7 +50,7 @@ export async function recoverShards(context: Context): Promise<void> {
   });
   if (answers.length === 0) restartVolumeWaits(context);
   const reading = findReadingNodes(context, answers);
-  recordFailingReaders(context, answers);
+  recordReaders(context, answers);
   const unchangedMs = measureReports(context, answers);
   const reports = { answers, reading, unchangedMs };
   const recovered: Recovered[] = [];
@@ -154,17 +154,15 @@ function planShard(
     waitedMs: !isAccepted && unread.some((node) => reading.has(node)) ? 0 : waitedMs,
   });
   // Such a node doesn't read during a long back-off, but its next attempt can still bring the only copy.
-  if (
-    recovery.kind === 'lost' &&
-    !isAccepted &&
-    unread.some((node) => findings.failingReaders.has(node))
-  ) {
+  const retrying = unread.filter((node) => findings.retryingReaders.has(node));
+  if (recovery.kind === 'lost' && !isAccepted && retrying.length > 0) {
     const hasCopy = copies.values().some((names) => names.length > 0);
     const volumes = {
       nodes: unread,
       hasCopy,
       waitMs: limits.volumesMs,
       afterwards: 'lost',
+      retrying,
     } as const;
     return { kind: 'wait', forMs: limits.copiesAgainMs, volumes };
   }

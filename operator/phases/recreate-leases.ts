@@ -24,7 +24,7 @@ import {
 } from '../plan/plan-recreated-lease.ts';
 import { planStoredLease } from '../plan/plan-stored-lease.ts';
 import { cannotStartNode, hasCrashedAfter, mayRun } from '../plan/pod-health.ts';
-import { recordFailingReaders } from '../plan/reading-nodes.ts';
+import { recordReaders } from '../plan/reading-nodes.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
@@ -48,7 +48,7 @@ export async function recreateLeases(context: Context): Promise<void> {
   if (await learnSplits(context, [...answers.values()])) return;
   if (isStored && answers.values().every((one) => one === undefined)) restartVolumeWaits(context);
   const replies = [...answers.values()].filter((reply) => reply !== undefined);
-  if (isStored) recordFailingReaders(context, replies);
+  if (isStored) recordReaders(context, replies);
   const plan = wantedPlacement(context).assignments;
   // A new node must know all later shards before it creates a copy (rule: range-from-old-leases).
   const hasSplits = observed.splits.length > 0;

@@ -150,9 +150,11 @@ export function blockedCopiesText(context: Context): string {
 
 export function awaitedVolumesText(context: Context): string {
   const { awaitedVolumes, failingReaders } = context.findings;
+  const retrying = new Set(awaitedVolumes.values().flatMap((volumes) => volumes.retrying ?? []));
+  const isFailing = (node: string) => failingReaders.has(node) || retrying.has(node);
   const awaited = [...awaitedVolumes].map(([shard, volumes]) => {
     const isAccepted = context.acceptance.shards.has(shard);
-    const hasFailing = volumes.nodes.some((node) => failingReaders.has(node));
+    const hasFailing = volumes.nodes.some(isFailing);
     const isEndless = hasFailing && !isAccepted && volumes.afterwards === 'lost';
     return { ...volumes, shard, isAccepted, hasFailing, isEndless };
   });
@@ -179,7 +181,7 @@ export function awaitedVolumesText(context: Context): string {
     );
   }
   if (awaited.some(({ hasFailing, isAccepted }) => hasFailing && !isAccepted)) {
-    const failing = namesText(nodes.filter((node) => failingReaders.has(node)));
+    const failing = namesText(nodes.filter(isFailing));
     texts.push(`Each attempt of ${failing} to read its volume fails, and extends the wait`);
   }
   const offered = awaited.filter(({ hasCopy, hasFailing }) => hasCopy || hasFailing);

@@ -52,6 +52,8 @@ export interface AwaitedVolumes {
   readonly waitMs: number;
   /** What happens if the volumes don't return. */
   readonly afterwards: Recovery['kind'];
+  /** Set if the wait is over, but the attempts of these nodes extend it. */
+  readonly retrying?: readonly string[];
 }
 
 export type Recovery =

@@ -71,6 +71,13 @@ export function hasCrashedAfter(pod: Pod | undefined, renewTimeMs: number): bool
   return renewTimeMs < Date.parse(container.lastState?.terminated?.finishedAt ?? '') + 1_000;
 }
 
+/** Returns a text that changes when the kubelet reports a crash or a restart of the node. Undefined: there was none. */
+export function identifyLastRestart(pod: Pod | undefined): string | undefined {
+  const container = pod?.status?.containerStatuses?.find(({ name }) => name === nodeContainer);
+  const exit = container?.lastState?.terminated;
+  return exit && `${container.restartCount} ${Date.parse(exit.finishedAt ?? '')}`;
+}
+
 /** Returns when the running container of the node has started, or undefined if it doesn't run. */
 export function runningSinceMs({ status }: Pod): number | undefined {
   const container = status?.containerStatuses?.find(({ name }) => name === nodeContainer);

@@ -1,35 +1,39 @@
-import type { NodeReplicas, ReplicaState } from '@r-db/proto/node-replicas.ts';
+import type { NodeReplicas } from '@r-db/proto/node-replicas.ts';
 import { limits } from '../limits.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { usesVolume } from '../specs/volumes.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
-import { waitingSinceMs } from './pod-health.ts';
+import { identifyLastRestart, waitingSinceMs } from './pod-health.ts';
+
+type Answer = Pick<NodeReplicas, 'node' | 'replicas'>;
 
 /**
  * Returns the nodes that still read their volumes. A long log can take any time, and must not count as missing.
  * A node stays in this set for a moment, because one answer can be late. So it also stays during a fast crash loop.
  */
 export function findReadingNodes(
-  { observed, cluster, figures, tools, nowMs }: Context,
-  answers: readonly { readonly node: string; readonly replicas: readonly ReplicaState[] }[],
+  context: Context,
+  answers: readonly Answer[],
 ): ReadonlySet<string> {
-  const failing = figures === undefined ? [] : nodesWithFailingDisks(figures);
-  const reading = observed.nodes.filter(({ name, pod }) => {
-    const replicas = answers.find(({ node }) => node === name)?.replicas;
-    const reads =
-      replicas !== undefined &&
-      isUnread(replicas) &&
-      usesVolume(pod?.spec) &&
-      !failing.includes(name);
-    const subject = `${cluster.metadata.uid}/${name} reads its volume`;
+  const { observed, cluster, tools, nowMs } = context;
+  const reading = observed.nodes.filter((node) => {
+    const reads = isReadingNow(context, node, answers);
+    const subject = `${cluster.metadata.uid}/${node.name} reads its volume`;
     const sinceMs = tools.history.unchangedSinceMs(subject, String(reads), nowMs);
     return reads || nowMs - sinceMs < limits.copiesMs;
   });
   return new Set(reading.map(({ name }) => name));
 }
 
+/** Fills `failingReaders` and `retryingReaders` of the findings. Call this before a decision about unread volumes. */
+export function recordReaders(context: Context, answers: readonly NodeReplicas[]): void {
+  recordFailingReaders(context, answers);
+  recordRetryingReaders(context, answers);
+}
+
 /** Finds the nodes whose processes repeatedly end before they have read their volume, as with a damaged one. */
-export function recordFailingReaders(
+function recordFailingReaders(
   { observed, findings, tools: { history } }: Context,
   answers: readonly NodeReplicas[],
 ): void {
@@ -45,5 +49,32 @@ export function recordFailingReaders(
   }
 }
 
-const isUnread = (replicas: readonly ReplicaState[]): boolean =>
+/**
+ * Finds the nodes whose last attempt can be recent. The status of the pod shows each crash, and the kubelet delays
+ * the next start by five minutes at most. A restarted operator begins this time again, so it only waits longer.
+ */
+function recordRetryingReaders(context: Context, answers: readonly Answer[]): void {
+  const { observed, findings, cluster, tools, nowMs } = context;
+  for (const node of observed.nodes) {
+    const subject = `${cluster.metadata.uid}/${node.name} tries to read its volume`;
+    const reads = isReadingNow(context, node, answers);
+    const attempt = `${reads} ${identifyLastRestart(node.pod)}`;
+    const idleMs = nowMs - tools.history.unchangedSinceMs(subject, attempt, nowMs);
+    if (reads || idleMs < limits.volumesMs || findings.failingReaders.has(node.name)) {
+      findings.retryingReaders.add(node.name);
+    }
+  }
+}
+
+function isReadingNow(
+  { figures }: Context,
+  { name, pod }: ObservedNode,
+  answers: readonly Answer[],
+): boolean {
+  const replicas = answers.find(({ node }) => node === name)?.replicas;
+  if (replicas === undefined || !isUnread(replicas) || !usesVolume(pod?.spec)) return false;
+  return figures === undefined || !nodesWithFailingDisks(figures).includes(name);
+}
+
+const isUnread = (replicas: Answer['replicas']): boolean =>
   replicas.every(({ storedCopy }) => storedCopy === undefined);
