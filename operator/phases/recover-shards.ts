@@ -151,21 +151,9 @@ function planShard(
     failingDisks: context.figures && nodesWithFailingDisks(context.figures),
     isAccepted,
     givenUpWriters: acceptance.writers,
+    retrying: isAccepted ? [] : unread.filter((node) => findings.retryingReaders.has(node)),
     waitedMs: !isAccepted && unread.some((node) => reading.has(node)) ? 0 : waitedMs,
   });
-  // Such a node doesn't read during a long back-off, but its next attempt can still bring the only copy.
-  const retrying = unread.filter((node) => findings.retryingReaders.has(node));
-  if (recovery.kind === 'lost' && !isAccepted && retrying.length > 0) {
-    const hasCopy = copies.values().some((names) => names.length > 0);
-    const volumes = {
-      nodes: unread,
-      hasCopy,
-      waitMs: limits.volumesMs,
-      afterwards: 'lost',
-      retrying,
-    } as const;
-    return { kind: 'wait', forMs: limits.copiesAgainMs, volumes };
-  }
   if (recovery.kind !== 'recover' || !mayStillServe(context, loss, content)) return recovery;
   if (sameMember(content.recoverFrom, recovery.copy.member)) return recovery;
   // A process of a vanished pod can still serve, although others have its volume

@@ -35,6 +35,14 @@ describe('the plan of a recovery', () => {
     expect(plan([short, 'demo-0'])).to.deep.equal({ kind: 'recover', copy: short, missing: [] });
   });
 
+  it('starts no shard empty while a member retries, but takes the copy of another member', () => {
+    const over = { totalLoss: 'Reset', waitedMs: limits.volumesMs } as const;
+    const retrying = { ...over, retrying: ['demo-0'] };
+    expect(plan(['demo-1'], over).kind).to.equal('lost');
+    expect(plan(['demo-1'], retrying).kind).to.equal('wait');
+    expect(plan([short], retrying).kind).to.equal('recover');
+  });
+
   it('keeps its choice among equal copies, in whichever order the nodes answer', () => {
     const equal = [long, copy('demo-1', 4, 20)];
     // The copies are in the set, outside of it, or newer than the Lease.

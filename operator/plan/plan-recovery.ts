@@ -5,6 +5,7 @@
  *   (rule: recover-outside-set). Without one, all data is lost, and `totalLoss` decides.
  * - **Some have not:** wait for them, because the best copy may be theirs. After some time, `Reset`
  *   takes the best known copy, and `Hold` waits for a person.
+ * - **A member still tries to read its volume:** `Reset` doesn't start the shard empty.
  * - **A person accepts the loss:** the best copy that is known continues, even one outside the set.
  * - **Only a failing disk has the best copy:** the shard waits for that disk, until a person gives up that copy.
  * - **The Lease is older than a copy:** somebody has restored an old state of the API server. Its set
@@ -42,6 +43,8 @@ export interface RecoveryInput {
   readonly givenUpWriters?: ReadonlySet<string>;
   /** Milliseconds for which the nodes of `unreadVolumes` have been missing. */
   readonly waitedMs: number;
+  /** The nodes of `unreadVolumes` whose next attempt can still bring a copy, and that nobody has given up. */
+  readonly retrying?: readonly string[];
 }
 
 export interface AwaitedVolumes {
@@ -77,6 +80,7 @@ export type Recovery =
 
 export function planRecovery(input: RecoveryInput): Recovery {
   const recovery = planBestCopy(input);
+  if (recovery.kind === 'lost') return awaitNextAttempt(input) ?? recovery;
   if (recovery.kind !== 'recover') return recovery;
   const { content, givenUpWriters } = input;
   const { copy, missing } = recovery;
@@ -161,6 +165,20 @@ function awaitSilentNodes(input: RecoveryInput, waitMs: number): Recovery | unde
   const afterwards = predictAfterWaits(input);
   const forMs = waitMs - Math.min(...silent.map(([, forMs]) => forMs));
   return { kind: 'wait', forMs, volumes: { nodes, hasCopy, waitMs, afterwards } };
+}
+
+/** A node doesn't read during a long back-off, but its next attempt can still bring the only copy. */
+function awaitNextAttempt(input: RecoveryInput): Recovery | undefined {
+  const { retrying = [] } = input;
+  if (retrying.length === 0) return undefined;
+  const volumes: AwaitedVolumes = {
+    nodes: unreadVolumes(input),
+    hasCopy: sortByPreference(input).length > 0,
+    waitMs: limits.volumesMs,
+    afterwards: 'lost',
+    retrying,
+  };
+  return { kind: 'wait', forMs: limits.copiesAgainMs, volumes };
 }
 
 /**
