@@ -4,7 +4,7 @@ import { limits } from '../limits.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { policyForLoss } from '../plan/loss-policy.ts';
 import type { Holder } from '../plan/plan-recreated-lease.ts';
-import { findReadingNodes } from '../plan/reading-nodes.ts';
+import { findReadingNodes, judgeReaders } from '../plan/reading-nodes.ts';
 import type { Context } from '../reconcile-context.ts';
 import { usesVolume } from '../specs/volumes.ts';
 
@@ -49,18 +49,15 @@ function continueWait(context: Context, wait: VolumeWait): boolean {
   const waitedMs = measureWaitMs(context, wait);
   if (names.length === 0) return false;
   const isOver = waitedMs >= (kind === 'volumes' ? limits.volumesMs : limits.copiesMs);
-  const readers = listReaders(context, wait);
-  // A crash loop reads forever. Only a person can give it up, because its next attempt can succeed.
-  const isAnyBusy = readers.some((name) => !findings.failingReaders.has(name));
+  const reading = findReadingNodes(context, listReports(wait));
+  const { awaited, isAnyBusy, retrying } = judgeReaders(context, { shard, nodes: names, reading });
   if (acceptance.shards.has(shard)) {
     // The person can have meant only one bad volume, so the shard doesn't begin empty before the others can report.
     if (!isAnyBusy && (isOver || findNewestCopy(wait) !== undefined)) return false;
   } else if (isOver && !isAnyBusy) {
-    const dropsFailing =
-      findNewestCopy(wait) === undefined &&
-      names.some((name) => findings.retryingReaders.has(name));
-    const needsPerson = kind === 'volumes' && (policyForLoss(context) === 'Hold' || dropsFailing);
-    if (readers.length === 0 && !needsPerson) return false;
+    const dropsRetrying = findNewestCopy(wait) === undefined && retrying.length > 0;
+    const needsPerson = kind === 'volumes' && (policyForLoss(context) === 'Hold' || dropsRetrying);
+    if (awaited.length === 0 && !needsPerson) return false;
     holdShard(context, wait);
   }
   for (const name of names) findings.unansweredNodes.add(name);
@@ -98,11 +95,5 @@ export const listUnreadVolumes = (
     .map(({ name }) => name)
     .filter((name) => !answers.some((one) => one.member.node === name && one.replica.storedCopy));
 
-function listReaders(context: Context, { names, answers }: VolumeWait): string[] {
-  const reports = answers.map(({ member, replica }) => ({
-    node: member.node,
-    replicas: [replica],
-  }));
-  const reading = findReadingNodes(context, reports);
-  return names.filter((name) => reading.has(name));
-}
+const listReports = ({ answers }: VolumeWait) =>
+  answers.map(({ member, replica }) => ({ node: member.node, replicas: [replica] }));

@@ -19,7 +19,7 @@ import { nodesWithFailingDisks } from '../plan/failing-disks.ts';
 import { policyForLoss, storesCopies } from '../plan/loss-policy.ts';
 import { findLosses, type Loss } from '../plan/lost-shards.ts';
 import { planRecovery, type Recovery, unreadVolumes } from '../plan/plan-recovery.ts';
-import { findReadingNodes, recordReaders } from '../plan/reading-nodes.ts';
+import { findReadingNodes, judgeReaders, recordReaders } from '../plan/reading-nodes.ts';
 import { fetchReplicasOf } from '../query-node.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { reloadLoss, writeShard } from './reload-loss.ts';
@@ -112,7 +112,7 @@ function planShard(
   loss: Loss,
   { answers, reading, unchangedMs }: VolumeReports,
 ): Recovery {
-  const { observed, acceptance, cluster, tools, findings, nowMs } = context;
+  const { observed, acceptance, cluster, tools, nowMs } = context;
   const content = observed.shards.get(loss.shard)?.content;
   if (content === undefined) return { kind: 'wait', forMs: 0 };
   const copies = new Map<string, readonly StoredCopyName[]>();
@@ -137,13 +137,14 @@ function planShard(
   const lossMs = measureMs('loss', totalLoss);
   const silent = [...unchangedMs].filter(([node]) => !copies.has(node));
   const isAccepted = acceptance.shards.has(loss.shard);
-  // A crash loop reads forever. Only a person can give it up, because its next attempt can succeed.
-  const isAwaited = (node: string) =>
-    reading.has(node) && !(isAccepted && findings.failingReaders.has(node));
+  const judgeNodes = (nodes: readonly string[]) =>
+    judgeReaders(context, { shard: loss.shard, nodes, reading });
+  const { awaited } = judgeNodes(silent.map(([node]) => node));
   const silentMs = new Map(
-    silent.map(([node, forMs]) => [node, isAwaited(node) ? 0 : Math.min(forMs, lossMs)]),
+    silent.map(([node, forMs]) => [node, awaited.includes(node) ? 0 : Math.min(forMs, lossMs)]),
   );
   const unread = unreadVolumes({ content, copies });
+  const members = judgeNodes(unread);
   const waitedMs = measureMs('volumes', `${totalLoss} lacks ${unread}`);
   const recovery = planRecovery({
     ...{ content, copies, silentMs, totalLoss },
@@ -151,8 +152,8 @@ function planShard(
     failingDisks: context.figures && nodesWithFailingDisks(context.figures),
     isAccepted,
     givenUpWriters: acceptance.writers,
-    retrying: isAccepted ? [] : unread.filter((node) => findings.retryingReaders.has(node)),
-    waitedMs: !isAccepted && unread.some((node) => reading.has(node)) ? 0 : waitedMs,
+    retrying: members.retrying,
+    waitedMs: !isAccepted && members.awaited.length > 0 ? 0 : waitedMs,
   });
   if (recovery.kind !== 'recover' || !mayStillServe(context, loss, content)) return recovery;
   if (sameMember(content.recoverFrom, recovery.copy.member)) return recovery;

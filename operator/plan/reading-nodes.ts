@@ -8,6 +8,39 @@ import { identifyLastRestart, waitingSinceMs } from './pod-health.ts';
 
 type Answer = Pick<NodeReplicas, 'node' | 'replicas'>;
 
+interface UnreadVolumes {
+  readonly shard: number;
+  /** The nodes that have not reported their copies of this shard. */
+  readonly nodes: readonly string[];
+  /** The result of `findReadingNodes`. */
+  readonly reading: ReadonlySet<string>;
+}
+
+interface ReaderVerdict {
+  /** The nodes that read now. No time ends the wait for them. */
+  readonly awaited: readonly string[];
+  /** One of them is in no known crash loop, so it can finish without help. */
+  readonly isAnyBusy: boolean;
+  /** The nodes whose next attempt can bring a copy. The shard must not begin empty because of `Reset`. */
+  readonly retrying: readonly string[];
+}
+
+/**
+ * Decides what the readers of volumes mean for a shard, with or without a Lease. A crash loop reads forever.
+ * Only a person can give it up, because its next attempt can succeed.
+ */
+export function judgeReaders(
+  { acceptance, findings: { failingReaders, retryingReaders } }: Context,
+  { shard, nodes, reading }: UnreadVolumes,
+): ReaderVerdict {
+  const readers = nodes.filter((node) => reading.has(node));
+  const busy = readers.filter((node) => !failingReaders.has(node));
+  const isAnyBusy = busy.length > 0;
+  if (acceptance.shards.has(shard)) return { awaited: busy, isAnyBusy, retrying: [] };
+  const retrying = nodes.filter((node) => retryingReaders.has(node));
+  return { awaited: readers, isAnyBusy, retrying };
+}
+
 /**
  * Returns the nodes that still read their volumes. A long log can take any time, and must not count as missing.
  * A node stays in this set for a moment, because one answer can be late. So it also stays during a fast crash loop.
