@@ -9,7 +9,6 @@ import { ownerReference } from '../specs/owned-object.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
 import { policyForLoss } from './loss-policy.ts';
-import type { AwaitedVolumes } from './plan-recovery.ts';
 import { isReady, isTerminating, mayRun, mountsSecret, type NodeFault } from './pod-health.ts';
 import { neededNodes } from './remaining-nodes.ts';
 import type { ShardSummary } from './shard-summary.ts';
@@ -148,61 +147,8 @@ export function blockedCopiesText(context: Context): string {
   );
 }
 
-export function awaitedVolumesText(context: Context): string {
-  const { awaitedVolumes, failingReaders } = context.findings;
-  const retrying = new Set(awaitedVolumes.values().flatMap((volumes) => volumes.retrying ?? []));
-  const isFailing = (node: string) => failingReaders.has(node) || retrying.has(node);
-  const awaited = [...awaitedVolumes].map(([shard, volumes]) => {
-    const isAccepted = context.acceptance.shards.has(shard);
-    const hasFailing = volumes.nodes.some(isFailing);
-    const isEndless = hasFailing && !isAccepted && volumes.afterwards === 'lost';
-    return { ...volumes, shard, isAccepted, hasFailing, isEndless };
-  });
-  const listShards = (some: typeof awaited): string => rangesText(some.map(({ shard }) => shard));
-  const nodes = [...new Set(awaited.flatMap((one) => one.nodes))].sort();
-  const describeEnd = (kind: AwaitedVolumes['afterwards'], effect: string): string[] => {
-    const ending = awaited.filter(({ afterwards, isEndless }) => afterwards === kind && !isEndless);
-    if (ending.length === 0) return [];
-    const seconds = Math.min(...ending.map(({ waitMs }) => waitMs)) / 1000;
-    return [`After ${seconds} s in all, shards ${listShards(ending)} ${effect}`];
-  };
-  const ends = [
-    ...describeEnd('recover', 'continue with other copies'),
-    ...describeEnd('lost', 'restart with empty data'),
-  ];
-  const texts = [
-    `Shards ${listShards(awaited)} wait for the volumes of ` +
-      `${namesText(nodes)}, which can have the latest data. If these nodes don't start, bring them back`,
-  ];
-  if (ends.length > 0) {
-    texts.push(
-      ...ends,
-      'spec.failover.totalLoss: Hold prevents that, unless the volumes of all members are there or you have accepted the loss',
-    );
-  }
-  if (awaited.some(({ hasFailing, isAccepted }) => hasFailing && !isAccepted)) {
-    const failing = namesText(nodes.filter(isFailing));
-    texts.push(`Each attempt of ${failing} to read its volume fails, and extends the wait`);
-  }
-  const offered = awaited.filter(({ hasCopy, hasFailing }) => hasCopy || hasFailing);
-  if (offered.some(({ isAccepted }) => !isAccepted)) {
-    const copied = offered.filter(({ hasCopy }) => hasCopy);
-    const empty = offered.filter(({ hasCopy }) => !hasCopy);
-    const effects = [
-      ...(copied.length > 0 ? ['continue with other copies, which can lack later writes'] : []),
-      ...(empty.length > 0 ? [`restart shards ${listShards(empty)} with empty data`] : []),
-    ];
-    const command = acceptShardsCommand(
-      context,
-      offered.map(({ shard }) => shard),
-    );
-    texts.push(`Only if these volumes are lost, ${effects.join(', and ')}: ${command}`);
-  }
-  return linesText(texts);
-}
-
 /** The command overwrites the annotation, so it repeats the accepted shards that still wait. */
-function acceptShardsCommand(context: Context, shards: Iterable<number>): string {
+export function acceptShardsCommand(context: Context, shards: Iterable<number>): string {
   const all = new Set([...context.acceptance.shards, ...shards]);
   return acceptCommand(context, rangesText([...all]));
 }

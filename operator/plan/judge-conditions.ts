@@ -6,9 +6,9 @@ import { problemText } from '@r-db/planner/find-problem.ts';
 import { type NewCondition, namesText, newCondition, rangesText } from '../condition-format.ts';
 import { stayingNodes } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
+import { awaitedVolumesText } from './awaited-volumes-text.ts';
 import {
   acceptanceText,
-  awaitedVolumesText,
   copyChangesText,
   faultText,
   foreignVolumesText,
