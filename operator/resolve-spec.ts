@@ -64,7 +64,7 @@ export function resolveSpec(cluster: RDbCluster, splits = 0): Resolved {
   const canLoseData = spec.replicationFactor === 1 && persistence === undefined;
   return {
     threads,
-    minInSyncReplicas: minInSyncOf(spec),
+    minInSyncReplicas: resolveMinInSync(spec),
     totalLoss: spec.failover.totalLoss ?? (canLoseData ? 'Reset' : 'Hold'),
     memoryLimitBytes,
     persistence,
@@ -182,7 +182,8 @@ function findSplitProblems({ spec, status }: RDbCluster, splits: number): string
   ];
 }
 
-function minInSyncOf({ minInSyncReplicas, replicationFactor }: RDbClusterSpec): number {
+/** Returns the value that the spec asks for. The default is half of the copies, rounded up. */
+export function resolveMinInSync({ minInSyncReplicas, replicationFactor }: RDbClusterSpec): number {
   return minInSyncReplicas ?? Math.ceil(replicationFactor / 2);
 }
 
@@ -192,7 +193,7 @@ function findWarnings(cluster: RDbCluster, memoryLimitBytes: number): SpecWarnin
   const { spec } = cluster;
   const { replicationFactor, rebalance } = spec;
   const shards = Math.max(spec.shards, cluster.status?.shards?.total ?? 0);
-  if (replicationFactor > 1 && minInSyncOf(spec) === replicationFactor) {
+  if (replicationFactor > 1 && resolveMinInSync(spec) === replicationFactor) {
     warnings.push({
       reason: 'NoFailureTolerated',
       message:

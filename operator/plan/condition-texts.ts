@@ -5,6 +5,7 @@ import { leaseSelector } from '@r-db/proto/leases.ts';
 import { linesText, namesText, rangesText } from '../condition-format.ts';
 import { annotations, objectNames, selectorText } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
+import { resolveMinInSync } from '../resolve-spec.ts';
 import { ownerReference } from '../specs/owned-object.ts';
 import { awaitedSecretsText } from './awaited-secrets.ts';
 import { nodesWithFailingDisks } from './failing-disks.ts';
@@ -225,7 +226,8 @@ export function copyChangesText({
   findings,
 }: Context): string | undefined {
   if (!findings.isComplete) return undefined;
-  const { replicationFactor, minInSyncReplicas = Math.ceil(replicationFactor / 2) } = cluster.spec;
+  const { replicationFactor } = cluster.spec;
+  const minInSyncReplicas = resolveMinInSync(cluster.spec);
   const others = [...observed.shards].flatMap(([shard, { content }]) =>
     content !== undefined && content.assignment.length < replicationFactor ? [shard] : [],
   );

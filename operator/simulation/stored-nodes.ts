@@ -7,6 +7,7 @@ import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import { type Member, memberText, type ShardLeaseContent, sameMember } from '@r-db/proto/leases.ts';
 import type { ReplicaState } from '@r-db/proto/node-replicas.ts';
 import { parsedShardLease } from '../parsed-leases.ts';
+import { resolveMinInSync } from '../resolve-spec.ts';
 import type { World, WorldApi } from '../testing/world.ts';
 import { type Ending, nodesMax } from './outage-plan.ts';
 import { PodReports } from './pod-reports.ts';
@@ -128,7 +129,7 @@ export class StoredNodes {
   /** A new process serves, but only gets ready when its shards accept writes, as in node/agent/readiness.ts. */
   #updateReadiness(): void {
     const { kubernetes, cluster } = this.#world;
-    const copiesMin = Math.ceil(cluster.spec.replicationFactor / 2);
+    const copiesMin = resolveMinInSync(cluster.spec);
     kubernetes.unresolved.clear();
     for (const self of this.#listProcesses()) {
       if (this.#ready.has(memberText(self)) || this.#isReading(self.node)) continue;
