@@ -11,6 +11,7 @@ import { resolveMinInSync } from '../resolve-spec.ts';
 import type { World, WorldApi } from '../testing/world.ts';
 import { type Ending, nodesMax } from './outage-plan.ts';
 import { PodReports } from './pod-reports.ts';
+import { delaysReadiness } from './shard-readiness.ts';
 import { simulationLimits } from './simulation-limits.ts';
 
 const { Lease, Pod } = resourceTypes;
@@ -126,20 +127,16 @@ export class StoredNodes {
     this.nextStarts.set(node, { kind: 'late', delayMs: volume.backOffMs });
   }
 
-  /** A new process serves, but only gets ready when its shards accept writes, as in node/agent/readiness.ts. */
+  /** A new process serves, but only gets ready when its shards accept writes. */
   #updateReadiness(): void {
     const { kubernetes, cluster } = this.#world;
-    const copiesMin = resolveMinInSync(cluster.spec);
+    const minInSyncReplicas = resolveMinInSync(cluster.spec);
     kubernetes.unresolved.clear();
     for (const self of this.#listProcesses()) {
       if (this.#ready.has(memberText(self)) || this.#isReading(self.node)) continue;
-      const isWaiting = shards.some((shard) => {
-        const { assignment = [], inSync = [], leader } = this.readLease(shard) ?? {};
-        if (!assignment.includes(self.node)) return false;
-        if (leader?.node === self.node && !sameMember(leader, self)) return false;
-        const isInSync = inSync.some((member) => sameMember(member, self));
-        return !isInSync || inSync.length < Math.min(copiesMin, assignment.length);
-      });
+      const isWaiting = shards.some((shard) =>
+        delaysReadiness(this.readLease(shard), { self, minInSyncReplicas }),
+      );
       if (isWaiting) kubernetes.unresolved.add(self.node);
       else this.#ready.add(memberText(self));
     }
