@@ -14,19 +14,20 @@ interface VolumeWait {
   readonly answers: readonly Holder[];
   /** The nodes whose volumes are not read yet. */
   readonly names: readonly string[];
+  /** A member of the last in-sync set has reported a copy. Any other copy can be much older. */
+  readonly isSetKnown: boolean;
 }
 
 /** True if the volume of a node is not read yet, unless a person or `totalLoss` gives it up. */
 export function isWaitingForVolumes(
   context: Context,
   {
-    shard,
-    answers,
     awaited,
-  }: Pick<VolumeWait, 'shard' | 'answers'> & { readonly awaited: readonly ObservedNode[] },
+    ...wait
+  }: Omit<VolumeWait, 'kind' | 'names'> & { readonly awaited: readonly ObservedNode[] },
 ): boolean {
-  const names = listUnreadVolumes(awaited, answers);
-  return continueWait(context, { shard, kind: 'volumes', answers, names });
+  const names = listUnreadVolumes(awaited, wait.answers);
+  return continueWait(context, { ...wait, kind: 'volumes', names });
 }
 
 /**
@@ -39,7 +40,7 @@ export function awaitsOtherVolumes(
   answers: readonly Holder[],
 ): boolean {
   const names = listUnreadVolumes(context.observed.nodes, answers);
-  return continueWait(context, { shard, kind: 'other volumes', answers, names });
+  return continueWait(context, { shard, kind: 'other volumes', answers, names, isSetKnown: true });
 }
 
 /** Returns false if the wait has ended. */
@@ -55,7 +56,7 @@ function continueWait(context: Context, wait: VolumeWait): boolean {
     // The person can have meant only one bad volume, so the shard doesn't begin empty before the others can report.
     if (!isAnyBusy && (isOver || findNewestCopy(wait) !== undefined)) return false;
   } else if (isOver && !isAnyBusy) {
-    const dropsRetrying = findNewestCopy(wait) === undefined && retrying.length > 0;
+    const dropsRetrying = !wait.isSetKnown && retrying.length > 0;
     const needsPerson = kind === 'volumes' && (policyForLoss(context) === 'Hold' || dropsRetrying);
     if (awaited.length === 0 && !needsPerson) return false;
     holdShard(context, wait);

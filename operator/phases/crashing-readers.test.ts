@@ -1,9 +1,9 @@
-/** Each shard has one copy. The volume of `demo-1` is good, but its node is late, or lacks the memory to read it. */
+/** Only `demo-1` has the last writes of some shards. Its volume is good, but it is late, or lacks the memory to read it. */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { annotations } from '../object-names.ts';
-import type { TotalLoss } from '../rdbcluster.ts';
+import type { RDbClusterSpec, TotalLoss } from '../rdbcluster.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
 const { Lease, Pod } = resourceTypes;
@@ -18,8 +18,8 @@ describe('the good volume of a failing node', () => {
   });
   afterEach(() => world[Symbol.asyncDispose]());
 
-  async function start(totalLoss: TotalLoss): Promise<void> {
-    world.create({ persistence, failover: { ...defaultSpec.failover, totalLoss } });
+  async function start(totalLoss: TotalLoss, spec: Partial<RDbClusterSpec> = {}): Promise<void> {
+    world.create({ ...spec, persistence, failover: { ...defaultSpec.failover, totalLoss } });
     await world.settle();
   }
 
@@ -138,6 +138,25 @@ describe('the good volume of a failing node', () => {
       });
     });
   }
+
+  it('survives Reset if other nodes have older copies, and nobody knows the last set', async () => {
+    const { kubernetes } = world;
+    const others = ['demo-0', 'demo-2'];
+    kubernetes.nodesAct = true;
+    await start('Reset', { replicationFactor: 2 });
+    for (const node of others) kubernetes.breakPod(node);
+    await world.passMinutes(1);
+    kubernetes.breakPod('demo-1');
+    deleteLeases(allShards);
+    for (const node of others) {
+      kubernetes.restartContainer(node);
+      kubernetes.broken.delete(node);
+    }
+    world.restartOperator();
+    await crashSilently(3);
+    expect(world.condition('Degraded')?.message).to.contain(`${annotations.acceptDataLoss}=0-5`);
+    await expectNoLoss();
+  });
 
   it('survives a used acceptance, while another accepted shard has no Lease', async () => {
     await start('Hold');

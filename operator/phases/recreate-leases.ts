@@ -259,7 +259,7 @@ function planWithVolumes(
   const awaited = context.observed.nodes.filter(
     ({ name }) => !isSetKnown || stored.inSync.some(({ node }) => node === name),
   );
-  if (isWaitingForVolumes(context, { shard, answers, awaited })) return undefined;
+  if (isWaitingForVolumes(context, { shard, answers, awaited, isSetKnown })) return undefined;
   if (isSetKnown && awaitsOtherVolumes(context, shard, answers)) return undefined;
   return stored.inSync.length === 0 ? inMemory : { ...inMemory, ...stored };
 }
