@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { annotations } from '../object-names.ts';
 import type { RDbClusterSpec, TotalLoss } from '../rdbcluster.ts';
+import { freshShard } from '../specs/lease-objects.ts';
 import { defaultSpec, World } from '../testing/world.ts';
 
 const { Lease, Pod } = resourceTypes;
@@ -156,6 +157,24 @@ describe('the good volume of a failing node', () => {
     await crashSilently(3);
     expect(world.condition('Degraded')?.message).to.contain(`${annotations.acceptDataLoss}=0-5`);
     await expectNoLoss();
+  });
+
+  it('survives Reset if a restored Lease names the earlier node of its shard', async () => {
+    const { kubernetes } = world;
+    kubernetes.nodesAct = true;
+    await start('Reset');
+    const self = kubernetes.lastMemberOf('demo-1');
+    const moved = { ...freshShard(['demo-1']), inSync: self ? [self] : [], epoch: 9 };
+    kubernetes.copies.commit(0, moved);
+    kubernetes.copies.release('demo-0', 0);
+    kubernetes.restartContainer('demo-0');
+    kubernetes.breakPod('demo-1');
+    world.restartOperator();
+    await crashSilently(3);
+    expect(kubernetes.copies.losses).to.eql([]);
+    expect(world.condition('Progressing')?.message).to.contain(
+      `${annotations.acceptDataLoss}=0,2-3`,
+    );
   });
 
   it('survives a used acceptance, while another accepted shard has no Lease', async () => {

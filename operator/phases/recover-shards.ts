@@ -137,23 +137,20 @@ function planShard(
   const lossMs = measureMs('loss', totalLoss);
   const silent = [...unchangedMs].filter(([node]) => !copies.has(node));
   const isAccepted = acceptance.shards.has(loss.shard);
-  const judgeNodes = (nodes: readonly string[]) =>
-    judgeReaders(context, { shard: loss.shard, nodes, reading });
-  const { awaited } = judgeNodes(silent.map(([node]) => node));
+  const nodes = silent.map(([node]) => node);
+  const { awaited, retrying } = judgeReaders(context, { shard: loss.shard, nodes, reading });
   const silentMs = new Map(
     silent.map(([node, forMs]) => [node, awaited.includes(node) ? 0 : Math.min(forMs, lossMs)]),
   );
   const unread = unreadVolumes({ content, copies });
-  const members = judgeNodes(unread);
   const waitedMs = measureMs('volumes', `${totalLoss} lacks ${unread}`);
   const recovery = planRecovery({
-    ...{ content, copies, silentMs, totalLoss },
+    ...{ content, copies, silentMs, totalLoss, retrying },
     isLeaseCurrent: tools.history.isLeaseCurrent(cluster.metadata.uid, loss.shard),
     failingDisks: context.figures && nodesWithFailingDisks(context.figures),
     isAccepted,
     givenUpWriters: acceptance.writers,
-    retrying: members.retrying,
-    waitedMs: !isAccepted && members.awaited.length > 0 ? 0 : waitedMs,
+    waitedMs: !isAccepted && unread.some((node) => awaited.includes(node)) ? 0 : waitedMs,
   });
   if (recovery.kind !== 'recover' || !mayStillServe(context, loss, content)) return recovery;
   if (sameMember(content.recoverFrom, recovery.copy.member)) return recovery;

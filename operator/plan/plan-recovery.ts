@@ -43,7 +43,7 @@ export interface RecoveryInput {
   readonly givenUpWriters?: ReadonlySet<string>;
   /** Milliseconds for which the nodes of `unreadVolumes` have been missing. */
   readonly waitedMs: number;
-  /** The nodes of `unreadVolumes` whose next attempt can still bring a copy, and that nobody has given up. */
+  /** The silent nodes whose next attempt can still bring a copy, and that nobody has given up. */
   readonly retrying?: readonly string[];
 }
 
@@ -169,10 +169,13 @@ function awaitSilentNodes(input: RecoveryInput, waitMs: number): Recovery | unde
 
 /** A node doesn't read during a long back-off, but its next attempt can still bring the only copy. */
 function awaitNextAttempt(input: RecoveryInput): Recovery | undefined {
-  const { retrying = [] } = input;
-  if (retrying.length === 0) return undefined;
+  const unread = unreadVolumes(input);
+  // The shard can have moved to any node since the time of a restored Lease.
+  const mayHaveCopy = (node: string) => !input.isLeaseCurrent || unread.includes(node);
+  const retrying = input.retrying?.filter(mayHaveCopy) ?? [];
+  if (retrying.length === 0 || input.totalLoss === 'Hold') return undefined;
   const volumes: AwaitedVolumes = {
-    nodes: unreadVolumes(input),
+    nodes: [...new Set([...unread, ...retrying])],
     hasCopy: sortByPreference(input).length > 0,
     waitMs: limits.volumesMs,
     afterwards: 'lost',
