@@ -76,6 +76,8 @@ export class CommandRunner {
   shown: ShownCommands | undefined;
   /** The last engine call was a slice of a long command. */
   #isHolding = false;
+  /** The commands run now because their turn has come. */
+  #hasWaited = false;
   readonly #context: ConnectionContext;
   readonly #handle: number;
   readonly #client: Client;
@@ -204,9 +206,10 @@ export class CommandRunner {
     return this.blocked === 'waiting' ? commands - 1 : commands;
   }
 
-  /** Whether the time for clients is used up, or other nodes take the client's messages too slowly. */
+  /** Whether the time for clients is used up, or too many messages or replies are on their way. */
   mustWaitForTurn(): boolean {
-    return this.#context.time.isOverAfter(0) || this.#mustWaitForMessages;
+    if (this.#context.time.isOverAfter(0) || this.#mustWaitForMessages) return true;
+    return !this.#isHolding && this.#output.isCrowded(this.#hasWaited);
   }
 
   /**
@@ -220,7 +223,9 @@ export class CommandRunner {
   readonly #goOn = (): void => {
     if (this.blocked === 'later') {
       this.blocked = undefined;
+      this.#hasWaited = true;
       this.#owner.advance();
+      this.#hasWaited = false;
       this.#endHold();
     }
   };

@@ -70,6 +70,33 @@ describe('pipelines whose replies nobody reads', () => {
 });
 
 for (const clients of ['None', 'Optional'] as const) {
+  describe(`pipelines of clients that read at once, with client certificates ${clients}`, () => {
+    const bounds = { inputBytes: 2 ** 23, outputBytes: 2 ** 22 };
+    const options = { certificates: { ...certificates, clients }, bounds };
+    const value = 'v'.repeat(900);
+    const reads = encode(['GET', 'k']).toString().repeat(600);
+
+    it('get all their replies, although these exceed the memory for replies', async () => {
+      await using served = await serveResp(options);
+      await sendCommands(served, ['SET', 'k', value]);
+      const sockets = await openConnections(served, 40);
+      for (const socket of sockets) socket.write(`${reads}QUIT\r\n`);
+      const replies = await Promise.all(sockets.map((socket) => socket.toArray()));
+      const lengths = new Set(replies.map((chunks) => Buffer.concat(chunks).length));
+      expect([...lengths]).to.deep.equal([600 * `$900\r\n${value}\r\n`.length + '+OK\r\n'.length]);
+    });
+
+    it('do not wait for clients that read nothing', async () => {
+      await using served = await serveResp(options);
+      await sendCommands(served, ['SET', 'k', value]);
+      const sockets = await openConnections(served, 20);
+      for (const socket of sockets) socket.write(reads.repeat(40));
+      await awaitCount(served, 'slowConsumers', 1);
+      await sendCommands(served, ['PING']);
+      for (const socket of sockets) socket.destroy();
+    });
+  });
+
   describe(`input behind waiting commands, with client certificates ${clients}`, () => {
     const surplus = 40;
     const count = inputLimits.backlogsWhenFullMax + surplus;

@@ -88,6 +88,11 @@ export class ConnectionOutput implements Recipient, Subscriber {
     return isChoked || this.#uncommitted !== undefined;
   }
 
+  /** Whether further commands must wait until other connections have sent their replies (`flowing-replies.ts`). */
+  isCrowded(hasWaited: boolean): boolean {
+    return this.#context.unsent.flowing.isCrowded(hasWaited) && this.#socket.isStream;
+  }
+
   get holdsReplyRoom(): boolean {
     return this.#long instanceof HeldReply;
   }
@@ -279,6 +284,9 @@ export class ConnectionOutput implements Recipient, Subscriber {
       this.#noticeProgress();
     }
     this.#isUnsentInArena = memory === 'arena';
+    // Commands don't wait for messages, which can arrive without end.
+    const isReply = memory === 'own' && this.#pushes === undefined;
+    if (isReply && this.#socket.isStream) this.#context.unsent.flowing.addOutput(this);
     this.#countUnsent();
     return false;
   }

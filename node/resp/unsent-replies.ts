@@ -4,6 +4,7 @@
  * the longest time are disconnected at once.
  */
 import type { ThreadStatistics } from '../runtime/statistics.ts';
+import { FlowingReplies } from './flowing-replies.ts';
 
 /** The output of a connection, as far as this file uses it. */
 export interface SlowReader {
@@ -26,6 +27,7 @@ export interface UnsentRepliesOptions {
 }
 
 export class UnsentReplies {
+  readonly flowing: FlowingReplies;
   readonly #options: UnsentRepliesOptions;
   /** Unsent bytes by reader, longest wait first. */
   readonly #readers = new Map<SlowReader, number>();
@@ -39,6 +41,7 @@ export class UnsentReplies {
 
   constructor(options: UnsentRepliesOptions) {
     this.#options = options;
+    this.flowing = new FlowingReplies(options.bytesMax);
   }
 
   get bytes(): number {
