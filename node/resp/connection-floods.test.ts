@@ -80,6 +80,8 @@ for (const clients of ['None', 'Optional'] as const) {
       await using served = await serveResp(options);
       await sendCommands(served, ['SET', 'k', value]);
       const sockets = await openConnections(served, 40);
+      // On a fast machine, one turn has time for many pipelines.
+      served.services.time.isOverAfter = () => false;
       for (const socket of sockets) socket.write(`${reads}QUIT\r\n`);
       const replies = await Promise.all(sockets.map((socket) => socket.toArray()));
       const lengths = new Set(replies.map((chunks) => Buffer.concat(chunks).length));
