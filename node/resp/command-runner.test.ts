@@ -31,7 +31,7 @@ function makeRunner(): {
     },
     advance: (): void => undefined,
   };
-  const output = { isInReply: false, endPart: () => undefined };
+  const output = { isInReply: false, endPart: () => undefined, isCrowded: () => false };
   const options = {
     context: { engine, time, notifications: { isOn: false }, pubsub: { pausesCommands: false } },
     handle: 7,
