@@ -26,6 +26,8 @@ const { namespace, name } = stored;
 const kills = 3;
 const againMs = 120_000;
 const acceptance = /kubectl .*accept-data-loss=\S+$/m;
+/** While a node still starts, another command is offered. It gives up missing volumes, but not a failing one. */
+const acceptanceOfOlderCopies = /(?<=older copies of [^:]+: )kubectl .*accept-data-loss=\S+$/m;
 
 describe('all nodes with volumes end', function volumes() {
   this.timeout((kills + 1) * againMs);
@@ -129,7 +131,7 @@ describe('all nodes with volumes end', function volumes() {
       await killAll(() => {
         for (const reset of resets) reset();
       });
-      const command = await awaitAdvice(acceptance);
+      const command = await awaitAdvice(acceptanceOfOlderCopies);
       const pods = [`pod/${name}-1`, `pod/${name}-2`];
       await kubectl('wait', '-n', namespace, '--for=condition=Ready', '--timeout=60s', ...pods);
       const countWaiting = async () =>
