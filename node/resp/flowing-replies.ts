@@ -26,7 +26,7 @@ export class FlowingReplies {
     this.#bytesMax = bytesMax;
   }
 
-  /** Whether a command must wait for a later turn. Those that have waited get more room, so that none starves. */
+  /** Whether a command must wait for a later turn. A command that has waited gets more room, so that it can't starve. */
   isCrowded(hasWaited: boolean): boolean {
     const { flowingShare, flowingWaitedShare } = serverLimits;
     return this.#bytes > this.#bytesMax * (hasWaited ? flowingWaitedShare : flowingShare);

@@ -48,7 +48,7 @@ export class UnsentReplies {
     return this.#bytes;
   }
 
-  /** True: the bound only holds if this turn ends soon. */
+  /** Whether the readers that were cut off in this turn keep more than the bound. Only its end frees that memory. */
   get isFlooded(): boolean {
     return this.#droppedBytes > this.#options.bytesMax;
   }

@@ -67,13 +67,13 @@ export const serverLimits = {
   recentPeakMs: 1_000,
   /** Replies that clients have not taken. Smaller: slow readers are cut off earlier. */
   outputShare: 1 / 32,
+  outputBytesMax: 64 * mebibyte,
   /** With TLS, commands wait while this part of that memory is on its way to clients that read. Smaller: they wait more often. */
   flowingShare: 1 / 4,
   /** The same for commands that have waited already. Larger: their replies get readers cut off. */
   flowingWaitedShare: 1 / 2,
-  /** Turns without progress until a reader counts as slow instead. Fewer: one write of TLS can take longer. */
+  /** Turns without progress until a reader counts as slow instead. Fewer: clients that read are cut off, because one write can take two turns. */
   flowingTurnsMax: 4,
-  outputBytesMax: 64 * mebibyte,
   /**
    * Messages of publish/subscribe that wait for delivery: their share of the memory limit, and the maximum for each
    * thread. Smaller: publishers wait earlier, and messages of other nodes are lost earlier.

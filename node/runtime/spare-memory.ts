@@ -72,7 +72,7 @@ export class SpareMemory {
     return isKept || this.#memory.freeBytes() >= garbageBytesMin;
   }
 
-  /** Like the opposite of `keepReserve`, but it collects no garbage while the process can still grow a little. */
+  /** Whether less than `garbageBytesMin` is free. Only then does it try to collect garbage, so frequent calls are cheap. */
   isProcessFull(): boolean {
     return this.#memory.freeBytes() < garbageBytesMin && !this.keepReserve();
   }

@@ -7,7 +7,7 @@ import { limits } from './limits.ts';
 /** A guarded socket emits this event when it stops to read ahead. It then keeps far more memory than an idle one. */
 export const backlogEvent = 'backlog';
 
-/** `destroyWithInput` emits this event, for the streams below a socket. */
+/** `destroyWithInput` emits this event, so that a relay frees the input of its TCP socket, too. */
 export const dropEvent = 'dropInput';
 
 /** Closes the connection at its first error, or if the other side changes its keys too often. Returns the socket. */
@@ -34,7 +34,7 @@ export function guardTls(socket: TLSSocket): TLSSocket {
   return socket.on('keylog', countSecret).on('session', countSecret);
 }
 
-/** Like `destroy`, which keeps the waiting input until the end of the turn. One turn can read from all connections. */
+/** Closes a socket, and frees its waiting input at once. `destroy` alone keeps it until the end of the turn. */
 export function destroyWithInput(socket: Socket): void {
   socket.destroy();
   dropWaiting(socket);
