@@ -209,7 +209,9 @@ export class CommandRunner {
   /** Whether the time for clients is used up, or too many messages or replies are on their way. */
   mustWaitForTurn(): boolean {
     if (this.#context.time.isOverAfter(0) || this.#mustWaitForMessages) return true;
-    return !this.#isHolding && this.#output.isCrowded(this.#hasWaited);
+    if (this.#isHolding || !this.#output.isCrowded(this.#hasWaited)) return false;
+    // Under steady writes, the shard is only free at a commit. A later turn finds the next batch in flight.
+    return !this.#parked.isOverdueForBatch;
   }
 
   /**

@@ -85,6 +85,12 @@ export class ParkedCommand implements Parked {
     this.#sinceMs = 0;
   }
 
+  /** Whether the batches of other writers have kept the command from its shard for too long. */
+  get isOverdueForBatch(): boolean {
+    if (this.#sinceMs === 0 || this.#reason !== ParkReason.Frozen) return false;
+    return this.#context.clock.monotonicMs() - this.#sinceMs >= serverLimits.overdueMs;
+  }
+
   wake(): void {
     this.#wokenMs = this.#context.clock.monotonicMs();
     if (this.#isOutdated) this.giveUp();

@@ -56,6 +56,7 @@ export interface ServeOptions {
   readonly times?: Times;
   readonly bounds?: RespOptions['bounds'];
   readonly isProcessFull?: RespOptions['isProcessFull'];
+  readonly endsBatches?: boolean;
   readonly certificates?: RespOptions['certificates'];
   readonly pubsubBounds?: Pick<PubSubOptions, 'queuedBytesMax' | 'subscriptionBytesMax'>;
   /** Makes the router of the port `any`. Undefined: the port is closed. */
@@ -155,6 +156,7 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
         port,
         reusePort,
         certificates: options.certificates,
+        endsBatches: options.endsBatches ?? false,
         isProcessFull: options.isProcessFull,
         ...(any === undefined
           ? {}
