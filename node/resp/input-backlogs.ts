@@ -13,6 +13,8 @@ export class InputBacklogs {
   readonly #isProcessFull: () => boolean;
   /** The connections whose input has piled up while the process was full. */
   readonly #sockets = new ConnectionsByAddress<Socket>();
+  /** The connection of the last measurement. Each of its records can emit the event, and one read has hundreds. */
+  #measured: Socket | undefined;
 
   constructor(statistics: Pick<ThreadStatistics, 'add'>, isProcessFull: () => boolean) {
     this.#statistics = statistics;
@@ -23,13 +25,20 @@ export class InputBacklogs {
   watchSocket(socket: Socket): void {
     if (!('encrypted' in socket)) return;
     socket.on(backlogEvent, () => this.#addBacklog(socket));
-    socket.on('close', () => this.#sockets.delete(socket));
+    socket.on('close', () => this.#removeSocket(socket));
+  }
+
+  #removeSocket(socket: Socket): void {
+    this.#sockets.delete(socket);
+    if (this.#measured === socket) this.#measured = undefined;
   }
 
   /** The address with the most of these connections loses its oldest one. */
   #addBacklog(socket: Socket): void {
     const sockets = this.#sockets;
-    if (sockets.addressOf(socket) !== undefined || !this.#isProcessFull()) return;
+    if (socket === this.#measured || sockets.addressOf(socket) !== undefined) return;
+    this.#measured = socket;
+    if (!this.#isProcessFull()) return;
     sockets.add(socket, socket.remoteAddress ?? '');
     if (sockets.size <= inputLimits.backlogsWhenFullMax) return;
     const oldest = sockets.takeLeastWanted();
