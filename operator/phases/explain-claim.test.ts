@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
-import { World } from '../testing/world.ts';
+import { defaultSpec, World } from '../testing/world.ts';
 
 const claims = resourceTypes.PersistentVolumeClaim;
 const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;
@@ -163,6 +163,28 @@ describe('volumes that stop their pods', () => {
       expect(message).to.contain(
         'demo-2: not ready, because shards 0-5 have fewer than 2 copies in sync.',
       );
+    });
+  }
+
+  for (const [fault, stopPod] of Object.entries({ damaged: crashWithDamage, away: loseHost })) {
+    it(`can have lost data if they are ${fault}, and other nodes have restarted their shards`, async () => {
+      const failover = { ...defaultSpec.failover, totalLoss: 'Reset' } as const;
+      world.create({ replicationFactor: 2, persistence, failover });
+      await world.settle();
+      const { kubernetes } = world;
+      kubernetes.breakPod('demo-0');
+      kubernetes.deletePod('demo-0');
+      kubernetes.copies.deleteVolume('demo-1');
+      kubernetes.restartContainer('demo-1');
+      await world.passMinutes(12);
+      expect(world.eventReasons()).to.include('ShardsReset');
+      stopPod('demo-0');
+      world.offsetMs += limits.volumesMs;
+      await world.reconcile();
+      expect(world.condition('Degraded')?.message)
+        .to.contain('If they lost data then, this volume can still have it')
+        .and.contain('delete pvc data-demo-0')
+        .and.not.to.contain('nodes have the data');
     });
   }
 

@@ -11,6 +11,10 @@ import { claimOfNode } from '../specs/volumes.ts';
 /** Part of the scheduler's message if the volume exists only on other hosts. */
 const otherHosts = "didn't match PersistentVolume's node affinity";
 
+/** Other nodes then only have the data with which these shards have continued. */
+const earlierLoss =
+  'Other nodes serve all shards, but some have once lost all running copies. If they lost data then, this volume can still have it';
+
 /** Returns undefined if the volume is not the cause, or if Kubernetes gives no reason. */
 export async function explainClaim(context: Context, pod: Pod): Promise<string | undefined> {
   const { observed, resolved, tools } = context;
@@ -38,21 +42,30 @@ export async function explainClaim(context: Context, pod: Pod): Promise<string |
   if (need === 'needed') {
     return `${where}, because the volume can have the only copy of some shards`;
   }
-  const why = need === 'copied' ? 'Other nodes have the data' : 'No shard needs it any more';
+  const copied = hasRestartedShards(context) ? earlierLoss : 'Other nodes have the data';
+  const why = need === 'copied' ? copied : 'No shard needs it any more';
   return `${where}. ${why}. If the host is gone for good and another one can run the pod, start with a new volume: ${renewal}`;
 }
 
 /** A node with a damaged volume gives advice about its folder, which nobody can reach in a pod that crashes. */
 export function adviseOnDamage(context: Context, pod: Pod, fault: string): string {
   if (!fault.includes(damagedVolumeAdvice)) return fault;
-  const need = judgeNeed(context, pod.metadata.name);
-  const why = need === 'copied' ? 'other nodes have the data' : 'no shard needs this one any more';
-  const advice =
-    need === 'needed'
-      ? 'Keep the volume, because it can have the only copy of some shards'
-      : `Start with a new volume, because ${why}: ${renewalCommand(pod)}`;
-  return `${fault.replace(`. ${damagedVolumeAdvice}`, '')}. ${advice}`;
+  return `${fault.replace(`. ${damagedVolumeAdvice}`, '')}. ${damageAdviceText(context, pod)}`;
 }
+
+function damageAdviceText(context: Context, pod: Pod): string {
+  const need = judgeNeed(context, pod.metadata.name);
+  if (need === 'needed') return 'Keep the volume, because it can have the only copy of some shards';
+  if (need === 'copied' && hasRestartedShards(context)) {
+    return `${earlierLoss}. If you don't need that data, start with a new volume: ${renewalCommand(pod)}`;
+  }
+  const why = need === 'copied' ? 'other nodes have the data' : 'no shard needs this one any more';
+  return `Start with a new volume, because ${why}: ${renewalCommand(pod)}`;
+}
+
+/** A later generation has begun empty or with a stored copy. The operator doesn't know the generations on an unread volume. */
+const hasRestartedShards = ({ observed }: Context): boolean =>
+  observed.shards.values().some(({ content }) => (content?.generation ?? 1) > 1);
 
 /**
  * `copied`: every shard has a serving copy that stays on another node. `given up`: the remaining shards have restarted empty.
