@@ -2,6 +2,7 @@
 import { linesText, namesText, rangesText } from '../condition-format.ts';
 import type { Context } from '../reconcile-context.ts';
 import { acceptShardsCommand } from './condition-texts.ts';
+import { policyForLoss } from './loss-policy.ts';
 import type { AwaitedVolumes } from './plan-recovery.ts';
 
 interface ShardWait extends AwaitedVolumes {
@@ -17,7 +18,7 @@ export function awaitedVolumesText(context: Context): string {
   return linesText([
     `Shards ${shardsText(waits)} wait for the volumes of ${nodes}, which can have the latest data. ` +
       "If these nodes don't start, bring them back",
-    ...describeEnds(waits),
+    ...describeEnds(context, waits),
     ...describeFailingReaders(waits),
     ...offerAcceptance(context, waits),
   ]);
@@ -34,15 +35,20 @@ function listWaits({ findings, acceptance }: Context): ShardWait[] {
   }));
 }
 
-/** Describes what happens without a person. Failing attempts prevent an empty start. */
-function describeEnds(waits: readonly ShardWait[]): string[] {
+/** Describes what happens without a person. Failing attempts and `Hold` prevent an empty start. */
+function describeEnds(context: Context, waits: readonly ShardWait[]): string[] {
   const recovering = waits.filter(({ afterwards }) => afterwards === 'recover');
-  const emptied = waits.filter((wait) => wait.afterwards === 'lost' && !isExtended(wait));
+  // An accepted template also accepts the loss of the data on the nodes that it replaces.
+  const holds = policyForLoss(context) === 'Hold' && context.acceptance.templateHash === undefined;
+  const emptied = waits.filter(
+    (wait) => wait.afterwards === 'lost' && !isExtended(wait) && (wait.isAccepted || !holds),
+  );
   if (recovering.length + emptied.length === 0) return [];
+  const allRead = recovering.length > 0 ? 'the volumes of all members are there or ' : '';
   return [
     ...describeEnd(recovering, 'continue with other copies'),
     ...describeEnd(emptied, 'restart with empty data'),
-    'spec.failover.totalLoss: Hold prevents that, unless the volumes of all members are there or you have accepted the loss',
+    `spec.failover.totalLoss: Hold prevents that, unless ${allRead}you have accepted the loss`,
   ];
 }
 
