@@ -181,10 +181,10 @@ export class HeldInput {
     }
     if (this.#isStranger()) return this.#growForStranger(capacity);
     if (capacity <= heldLocalBytesMax && this.#address === 0) {
-      const prefersArena = this.#allowance.prefersArena && length > inputLimits.heldKeptBytesMax;
-      if (prefersArena && this.#isWhole() && this.#growArena(length)) return true;
+      const hasGrown = this.#growShort(length, capacity);
+      // Short input can wait for the heap, even if data uses the whole budget.
       this.#memoryIsFull = false;
-      return this.#growLocal(capacity);
+      return hasGrown;
     }
     // A client gets room for the announced length only after it has sent part of the command.
     const isAnnounced = needed >= length && (needed <= heldFirstBytes || length > heldFirstBytes);
@@ -197,6 +197,15 @@ export class HeldInput {
     const waits = this.#isWhole() && (this.#memoryIsFull || this.#allowance.engine.evictsKeys());
     // Bytes on the heap can only run through the input window.
     return waits && length <= this.#allowance.engine.input.length && this.#growLocal(length);
+  }
+
+  #growShort(length: number, capacity: number): boolean {
+    if (!this.#isWhole()) {
+      // The records of TLS end inside of commands, so a few hundred pipelines can fill the heap at once.
+      return this.#growLocal(capacity) || this.#growArena(capacity);
+    }
+    const prefersArena = this.#allowance.prefersArena && length > inputLimits.heldKeptBytesMax;
+    return (prefersArena && this.#growArena(length)) || this.#growLocal(capacity);
   }
 
   /** A buffer in the arena could evict keys, or make the node refuse writes. */

@@ -47,7 +47,9 @@ describe('clients that keep a node waiting', () => {
       const announced = kind === 'short' ? 16_000 : mebibyte;
       for (const client of stalled) beginSet(client, announced, announced - 500);
       await using client = await RawClient.connect(served.port);
-      while (served.statistics.sum('overloads') === 0) await client.expect(['PING'], '+PONG\r\n');
+      // Short commands continue in the arena when they have used their part of the heap.
+      const shortage = kind === 'short' ? 'heldArenaBytes' : 'overloads';
+      while (served.statistics.sum(shortage) === 0) await client.expect(['PING'], '+PONG\r\n');
       // Before this, the server can't know that the others have stopped, and may answer BUSY.
       await wait(inputLimits.senderSilenceMs + 100);
       for (let shard = 0; shard < 4; shard++) served.engine.publish(shard, { role: 'starting' });
@@ -58,6 +60,25 @@ describe('clients that keep a node waiting', () => {
       for (const one of stalled) one.socket.destroy();
     });
   }
+
+  it('all get room for the beginnings of short commands, as after one record of TLS', async () => {
+    await using served = await serveResp({
+      bounds: { inputBytes: 2 ** 16, outputBytes: mebibyte },
+    });
+    const clients = await Promise.all(
+      Array.from({ length: 40 }, () => RawClient.connect(served.port)),
+    );
+    const [length, rest] = [8000, 500];
+    for (const client of clients) beginSet(client, length, length - rest);
+    await using other = await RawClient.connect(served.port);
+    while (served.statistics.sum('inputBytes') < clients.length * (length - rest)) {
+      await other.expect(['PING'], '+PONG\r\n');
+    }
+    for (const client of clients) client.send(`${'x'.repeat(rest)}\r\n`);
+    const replies = await Promise.all(clients.map((client) => client.line()));
+    for (const client of clients) client.socket.destroy();
+    expect([...new Set(replies)]).to.deep.equal(['+OK']);
+  });
 
   it('can pause within a command, also behind one that had to wait', async () => {
     await using served = await serveResp({ times: { ...serverLimits, tickMs: 5 } });
