@@ -13,7 +13,14 @@ import type {
 import { labelNames } from '@r-db/proto/leases.ts';
 import type { JsonObject } from '../canonical-json.ts';
 import { limits } from '../limits.ts';
-import { configDirectory, jobContainer, objectNames, ownedLabels, ports } from '../object-names.ts';
+import {
+  configDirectory,
+  jobContainer,
+  objectNames,
+  ownedLabels,
+  podSelector,
+  ports,
+} from '../object-names.ts';
 import { listJobTolerations } from '../plan/tolerations.ts';
 import type { RDbCluster, SecretEntry, SpecJobs } from '../rdbcluster.ts';
 import {
@@ -41,7 +48,7 @@ const issuersDirectory = '/etc/rdb-issuers';
 
 /** Selects these pods. The Services and the metrics of a cluster must not select them. */
 export function jobPodSelector(cluster: string): Record<string, string> {
-  return { [labelNames.instance]: cluster, [labelNames.component]: 'job' };
+  return { ...podSelector(cluster), [labelNames.component]: 'job' };
 }
 
 /** Whether the pod of a node has the passwords and certificates that a new Job gets. */

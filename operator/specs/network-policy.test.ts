@@ -1,7 +1,6 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
-import { jobPodSelector } from '../jobs/job-pod.ts';
 import { World } from '../testing/world.ts';
 
 interface Rule {
@@ -54,7 +53,13 @@ describe('the NetworkPolicy of a cluster', () => {
     await world.settle();
     expect(sources(8379)).to.deep.equal([nodes]);
     expect(sources(9121)).to.deep.equal([operator, team]);
-    const jobs = { podSelector: { matchLabels: jobPodSelector('demo') } };
+    // Without the name, this would admit the Jobs of another chart with the same release name.
+    const matchLabels = {
+      'app.kubernetes.io/name': 'r-db',
+      'app.kubernetes.io/instance': 'demo',
+      'app.kubernetes.io/component': 'job',
+    };
+    const jobs = { podSelector: { matchLabels } };
     for (const port of [6379, 6380, 7379, 26_379]) {
       expect(sources(port)).to.deep.equal([nodes, jobs, team]);
     }
