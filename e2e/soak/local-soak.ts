@@ -67,7 +67,7 @@ export async function soakLocalCluster(options: LocalSoakOptions): Promise<numbe
     inMemoryCgroups: noCgroup === undefined,
     settings: options.syncsAlways ? { RDB_DATA_SYNC: 'Always' } : {},
     environment: process.env,
-    nodeOptions: () => network?.nodeOptions ?? [],
+    nodeOptions: (ordinal) => network?.nodeOptions(ordinal) ?? [],
     onLine: (node, line) => appendFileSync(logFile, `${node} ${line}\n`),
     onDeath: (node, how) => {
       if (!expected.delete(node)) findings.add('a node ended without a fault', `${node}: ${how}`);
