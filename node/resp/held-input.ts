@@ -180,7 +180,8 @@ export class HeldInput {
       capacity *= 2;
     }
     if (this.#isStranger()) return this.#growForStranger(capacity);
-    if (capacity <= heldLocalBytesMax && this.#address === 0) {
+    // An incomplete command is still short after it has begun in the arena.
+    if (capacity <= heldLocalBytesMax && (this.#address === 0 || !this.#isWhole())) {
       const hasGrown = this.#growShort(length, capacity);
       // Short input can wait for the heap, even if data uses the whole budget.
       this.#memoryIsFull = false;
