@@ -14,6 +14,9 @@ function fakeAllowance({ evictsKeys = true } = {}) {
     evictsKeys: () => evictsKeys,
     view: (address: number, length: number) => arena.subarray(address, address + length),
   };
+  const giveBack = (place: 'arena' | 'heap', bytes: number) => {
+    taken[place] -= bytes;
+  };
   const allowance = {
     engine,
     commandBytesMax: 2 ** 18,
@@ -25,9 +28,8 @@ function fakeAllowance({ evictsKeys = true } = {}) {
       taken.arena -= bytes;
     },
     endExemption: () => {},
-    giveBack: (place: 'arena' | 'heap', bytes: number) => {
-      taken[place] -= bytes;
-    },
+    giveBack,
+    cancelBytes: giveBack,
   };
   return { allowance: allowance as unknown as InputAllowance, taken };
 }

@@ -238,7 +238,8 @@ export class HeldInput {
     if (address === 0) {
       // If keys are evicted, there is room soon.
       this.#memoryIsFull = !engine.evictsKeys();
-      this.#allowance.giveBack('arena', capacity);
+      if (this.#memoryIsFull) this.#allowance.cancelBytes('arena', capacity);
+      else this.#allowance.giveBack('arena', capacity);
       return false;
     }
     engine.view(address, this.#length).set(this.view(0, this.#length));

@@ -171,6 +171,11 @@ export class InputAllowance {
     if (place === 'arena') this.#options.onRoom();
   }
 
+  /** Undoes `takeBytes`. It wakes no commands, because one that waits for room would wake itself in each turn. */
+  cancelBytes(place: Place, bytes: number): void {
+    this.#count(place, -bytes);
+  }
+
   /**
    * Takes room for commands or watched keys of a transaction. `usesReserve`: it can have the heap
    * that is reserved for short transactions. Returns false if there is none.

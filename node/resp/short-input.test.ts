@@ -52,4 +52,13 @@ describe('a short incomplete command, while the heap for input is full', () => {
     expect(bytes.equals(held.view(0, held.length))).to.equal(true);
     expect(totals.sum('heldArenaBytes')).to.equal(0);
   });
+
+  it('does not cause its own retry if data fills the arena, too', () => {
+    let retries = 0;
+    const { held, totals, fillArena } = crowdHeap({ onRoom: () => retries++ });
+    fillArena();
+    expect(held.append(Buffer.alloc(1400), 6000)).to.equal(false);
+    expect(retries).to.equal(0);
+    expect(totals.sum('heldArenaBytes')).to.equal(0);
+  });
 });
