@@ -217,7 +217,12 @@ export class HeldInput {
   }
 
   #growLocal(capacity: number): boolean {
-    if (!this.#allowance.takeBytes('heap', capacity - this.#local.length, this.#isWhole())) {
+    const local = this.#local;
+    const growth = capacity - local.length;
+    if (!this.#allowance.takeBytes('heap', growth, this.#isWhole())) return false;
+    if (this.#local !== local) {
+      // This client was the slowest one, so the search for room has disconnected it and freed its buffer.
+      this.#allowance.cancelBytes('heap', growth);
       return false;
     }
     const next = new Uint8Array(capacity);

@@ -61,4 +61,19 @@ describe('a short incomplete command, while the heap for input is full', () => {
     expect(retries).to.equal(0);
     expect(totals.sum('heldArenaBytes')).to.equal(0);
   });
+
+  it('counts its heap correctly if its own client is the slowest one', () => {
+    const cutOffSlowest = (): boolean => {
+      if (held.length === 0) return false;
+      held.free();
+      return true;
+    };
+    const { held, totals, freeHeap } = crowdHeap({ cutOffSlowest });
+    freeHeap(8192);
+    const othersBytes = totals.sum('heldLocalBytes');
+    held.append(Buffer.alloc(8000), 16_000);
+    held.append(Buffer.alloc(500), 16_000);
+    held.free();
+    expect(totals.sum('heldLocalBytes')).to.equal(othersBytes);
+  });
 });
