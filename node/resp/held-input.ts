@@ -21,6 +21,8 @@ export class HeldInput {
   /** How often a buffer in the arena has replaced another one since the bytes began. */
   #growths = 0;
   #memoryIsFull = false;
+  /** A short incomplete command has found no room on the heap, and no input has found some since then. */
+  #isDisplaced = false;
 
   /**
    * `isWhole`: whether the bytes begin with a whole command, which waits for its shard.
@@ -203,10 +205,14 @@ export class HeldInput {
   #growShort(length: number, capacity: number): boolean {
     if (!this.#isWhole()) {
       // The records of TLS end inside of commands, so a few hundred pipelines can fill the heap at once.
-      return this.#growLocal(capacity) || this.#growArena(capacity);
+      if (this.#growLocal(capacity)) return true;
+      this.#isDisplaced = true;
+      return this.#growArena(capacity);
     }
     const prefersArena = this.#allowance.prefersArena && length > inputLimits.heldKeptBytesMax;
-    return (prefersArena && this.#growArena(length)) || this.#growLocal(capacity);
+    if ((prefersArena && this.#growArena(length)) || this.#growLocal(capacity)) return true;
+    // A command that has begun in the arena must not lose its connection when it waits for its shard.
+    return this.#isDisplaced && this.#growArena(capacity);
   }
 
   /** A buffer in the arena could evict keys, or make the node refuse writes. */
@@ -228,6 +234,7 @@ export class HeldInput {
     const next = new Uint8Array(capacity);
     next.set(this.view(0, this.#length));
     this.#local = next;
+    this.#isDisplaced = false;
     this.#freeArena();
     return true;
   }

@@ -80,6 +80,25 @@ describe('clients that keep a node waiting', () => {
     expect([...new Set(replies)]).to.deep.equal(['+OK']);
   });
 
+  it('keep their connections if these short commands then wait for their shard', async () => {
+    await using served = await serveResp({
+      bounds: { inputBytes: 2 ** 16, outputBytes: mebibyte },
+    });
+    await using stack = new AsyncDisposableStack();
+    const clients: RawClient[] = [];
+    while (clients.length < 40) clients.push(stack.use(await RawClient.connect(served.port)));
+    const { engine, statistics } = served;
+    const [length, rest] = [8000, 500];
+    for (const client of clients) beginSet(client, length, length - rest);
+    while (statistics.sum('inputBytes') < clients.length * (length - rest)) await nextTurn();
+    for (let shard = 0; shard < 4; shard++) engine.publish(shard, { role: 'starting' });
+    for (const client of clients) client.send(`${'x'.repeat(rest)}\r\n`);
+    while (statistics.sum('inputBytes') < clients.length * length) await nextTurn();
+    for (let shard = 0; shard < 4; shard++) served.lead(shard, true);
+    const replies = await Promise.all(clients.map((client) => client.line()));
+    expect([...new Set(replies)]).to.deep.equal(['+OK']);
+  });
+
   it('can pause within a command, also behind one that had to wait', async () => {
     await using served = await serveResp({ times: { ...serverLimits, tickMs: 5 } });
     const { engine, statistics } = served;
