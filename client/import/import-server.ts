@@ -21,6 +21,14 @@ export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver' | 'ha
 export interface Master extends RedisAddress {
   /** In a Redis Cluster, this text has the owners of all slots when the master was found. */
   readonly slotOwners?: string;
+  /** Its ID in a Redis Cluster. */
+  readonly id?: string;
+}
+
+interface MasterList {
+  readonly masters: readonly Master[];
+  /** The ID of the server that has sent the list, if it has named one. */
+  readonly senderId?: string | undefined;
 }
 
 type ConnectOptions = Pick<FollowOptions, 'timeoutMs' | 'signal'>;
@@ -94,8 +102,9 @@ async function requireSameOwners(
 ): Promise<void> {
   for (const master of masters) {
     if (master.slotOwners === undefined) continue;
-    const [found] = await findMasters(master, options);
-    if (found?.slotOwners === master.slotOwners) continue;
+    const { masters: found, senderId = master.id } = await listMasters(master, options);
+    if (senderId !== master.id) throw sharedAddressError(master);
+    if (found[0]?.slotOwners === master.slotOwners) continue;
     throw new RdbError(
       'INVALID',
       'slots of the source have moved to another master, so keys can be missing: import again with --flush, while nobody moves slots',
@@ -108,7 +117,7 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
     if (!(error instanceof ReplyError)) throw error;
     // Such a server accepts replicas later, and a scan would miss its further writes.
     if (/^(BUSY|LOADING|NOMASTERLINK|MASTERDOWN)\b/.test(error.message)) {
-      throw refusalOf(`${master.host}:${master.port}`, error);
+      throw refusalOf(nameMaster(master), error);
     }
     return undefined;
   });
@@ -120,18 +129,34 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
     options.cutOver.countMaster();
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
-    throw refusalOf(`${master.host}:${master.port}`, error);
+    throw refusalOf(nameMaster(master), error);
   }
 }
 
 /**
  * Returns all masters of the Redis Cluster to which the server belongs, or only this server. Rejects with
- * RdbError if that is a replica, if it is moving a slot, or if slots have failed.
+ * RdbError if that is a replica, if it is moving a slot, if slots have failed, or if masters share an address.
  */
 export async function findMasters(
   address: RedisAddress,
   options: ConnectOptions,
 ): Promise<readonly Master[]> {
+  const { masters } = await listMasters(address, options);
+  for (const [first, second] of Map.groupBy(masters, nameMaster).values()) {
+    if (first !== undefined && second !== undefined) throw sharedAddressError(first);
+  }
+  return masters;
+}
+
+const nameMaster = ({ host, port }: RedisAddress): string => `${host}:${port}`;
+
+const sharedAddressError = (master: RedisAddress): RdbError =>
+  new RdbError(
+    'INVALID',
+    `${nameMaster(master)} doesn't lead to one certain master of the source, so keys can be missing: let each master announce its own address (cluster-preferred-endpoint-type), and import again with --flush`,
+  );
+
+async function listMasters(address: RedisAddress, options: ConnectOptions): Promise<MasterList> {
   await using source = await connectSource(address, options);
   source.silenceMsMax = cutOverSilenceMs;
   const information = await ask(source, 'INFO', 'cluster').catch((error: unknown) => {
@@ -141,9 +166,10 @@ export async function findMasters(
   });
   if (!/^cluster_enabled:1/m.test(String(information))) {
     requireMaster(await ask(source, 'INFO', 'replication'));
-    return [address];
+    return { masters: [address] };
   }
-  const [, moving] = /\[(\d+)-[<>]-/.exec(String(await ask(source, 'CLUSTER', 'NODES'))) ?? [];
+  const nodes = String(await ask(source, 'CLUSTER', 'NODES'));
+  const [, moving] = /\[(\d+)-[<>]-/.exec(nodes) ?? [];
   if (moving !== undefined) {
     throw new RdbError(
       'INVALID',
@@ -158,7 +184,7 @@ export async function findMasters(
       `${source.name} belongs to a cluster in which no master has a slot: assign the slots, or import its RDB file`,
     );
   }
-  const masters = new Map<string, RedisAddress>();
+  const masters = new Map<string, Master>();
   const owners: string[] = [];
   for (const range of ranges) {
     const [first, last, master] = requireList(range, 'CLUSTER SLOTS');
@@ -166,10 +192,14 @@ export async function findMasters(
     owners.push(`${first}-${last} ${id}`);
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };
-    masters.set(`${found.host}:${found.port}`, { ...found, tls: tlsOfMaster(address, details) });
+    const tls = tlsOfMaster(address, details);
+    masters.set(`${id} ${nameMaster(found)}`, { ...found, tls, id: String(id) });
   }
   const slotOwners = owners.sort().join();
-  return [...masters.values()].map((master) => ({ ...master, slotOwners }));
+  return {
+    masters: [...masters.values()].map((master) => ({ ...master, slotOwners })),
+    senderId: /^(\S+) \S+ myself\b/m.exec(nodes)?.[1],
+  };
 }
 
 /** CLUSTER SLOTS also lists slots that nobody serves, and a scan would silently miss their keys. */

@@ -133,6 +133,22 @@ describe('an import of several masters', function () {
     expect(failure).to.contain('4096 slots without a working master');
   });
 
+  for (const host of ['$-1\r\n', bulk('common.example')]) {
+    it(`refuses masters that share the host ${JSON.stringify(host)} and a port`, async () => {
+      const range = (slot: number): string =>
+        `*3\r\n:${slot}\r\n:${slot}\r\n*3\r\n${host}:6379\r\n${bulk(`id${slot}`)}`;
+      const answers: Readonly<Record<string, string>> = {
+        cluster: bulk('cluster_enabled:1'),
+        SLOTS: `*2\r\n${range(0)}${range(1)}`,
+      };
+      const answer = ([, word = '']: readonly string[]) => answers[word];
+      await using source = await FakeSource.start({ file, commands: [], answer });
+      const address = { host: '127.0.0.1', port: Number(new URL(source.url).port) };
+      const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
+      expect(String(failure)).to.contain(":6379 doesn't lead to one certain master");
+    });
+  }
+
   it('refuses a cluster without slots', async () => {
     const answers: Readonly<Record<string, string>> = {
       cluster: bulk('cluster_enabled:1'),
@@ -158,6 +174,7 @@ describe('an import of several masters', function () {
   for (const [moved, message] of [
     ['a slot', 'slots of the source have moved'],
     ['a part of a slot', 'is moving the slot 1'],
+    ['an address', "doesn't lead to one certain master"],
   ] as const) {
     it(`fails if ${moved} has moved to a master that it doesn't follow`, async () => {
       await using target = await start('equal');
@@ -168,11 +185,16 @@ describe('an import of several masters', function () {
       });
       const range = (slot: number, id: string): string =>
         `*3\r\n:${slot}\r\n:${slot}\r\n*3\r\n${bulk('')}:${addressOf(source).port}\r\n${bulk(id)}`;
+      const nodes = {
+        'a slot': 'old :0@0 myself,master',
+        'a part of a slot': 'old myself 0-1 [1->-new]',
+        'an address': 'old :0@0 master\nnew :0@0 myself,master',
+      }[moved];
       const answer = ([, word = '']: readonly string[]): string | undefined =>
         ({
           cluster: bulk('cluster_enabled:1'),
           SLOTS: `*2\r\n${range(0, 'old')}${range(1, hasMoved && moved === 'a slot' ? 'new' : 'old')}`,
-          NODES: bulk(hasMoved && moved !== 'a slot' ? 'old myself 0-1 [1->-new]' : ''),
+          NODES: bulk(hasMoved ? nodes : ''),
         })[word];
       await using source = await FakeSource.start({ file, commands: [['DEL', 'key']], answer });
       const options = { ...common, report: new ImportReport(), signal };
