@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectPlain } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { connect, type TLSSocket } from 'node:tls';
+import { connect, createSecureContext, type TLSSocket } from 'node:tls';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { makeAuthority } from '../server/testing/make-certificate.ts';
@@ -11,13 +11,14 @@ import { inputLimits } from './limits.ts';
 
 const authority = makeAuthority();
 const ca = authority.certificate;
+const secureContext = createSecureContext({ ca });
 const certificates = { ...authority.issue('node'), authorities: ca, clients: 'None' } as const;
 
 /** Returns connections that the server has accepted. They read nothing until the test asks for it. */
 async function openConnections({ port }: Served, count: number): Promise<TLSSocket[]> {
   const sockets: TLSSocket[] = [];
   while (sockets.length < count) {
-    const socket = connect({ port, host: '127.0.0.1', ca }).on('error', () => undefined);
+    const socket = connect({ port, host: '127.0.0.1', secureContext }).on('error', () => undefined);
     socket.write('PING\r\n');
     await once(socket, 'data');
     sockets.push(socket.pause());
@@ -26,7 +27,7 @@ async function openConnections({ port }: Served, count: number): Promise<TLSSock
 }
 
 async function sendCommands({ port }: Served, ...commands: string[][]): Promise<void> {
-  const socket = connect({ port, host: '127.0.0.1', ca });
+  const socket = connect({ port, host: '127.0.0.1', secureContext });
   socket.write([...commands, ['QUIT']].map((command) => encode(command)).join(''));
   await socket.toArray();
 }
@@ -54,7 +55,8 @@ describe('pipelines whose replies nobody reads', () => {
     await awaitCount(served, 'inputBytes', inputBytes + sockets.length * reads.length);
     for (const socket of sockets) socket.destroy();
     expect((await countReadsAfterClose(served)) * value.length).to.be.below(30 * 2 ** 20);
-  });
+    // On a busy machine, the 200 handshakes take most of this time.
+  }).timeout(120_000);
 
   it('end as soon as their connection is broken', async () => {
     await using served = await serveResp();

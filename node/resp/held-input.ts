@@ -1,7 +1,7 @@
 /**
  * Input of one connection that can't run yet: an incomplete command, or complete ones behind a
- * command that waits for its shard. Short input is on the heap, long input in a buffer of the
- * arena. `InputAllowance` bounds both for a whole thread.
+ * command that waits for its shard. Long input is in a buffer of the arena, and short input on the
+ * heap while that has room. `InputAllowance` bounds both for a whole thread.
  */
 
 import { frameEnd } from './frame.ts';
