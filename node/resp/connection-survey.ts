@@ -4,7 +4,9 @@
  */
 import type { ClientTime } from '../runtime/client-time.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { Client } from './client-state.ts';
 import { describeConnection } from './commands/client-list.ts';
+import { sentinelChannel } from './pubsub/pubsub.ts';
 import { type Answer, matches, type Question } from './questions.ts';
 import type { RespConnection } from './resp-connection.ts';
 import { invalidationFrame } from './tracking/invalidations.ts';
@@ -35,8 +37,7 @@ export async function answerQuestion(
     if (connection.isClosed || !matches(connection.client, filter, nowMs)) {
       continue;
     }
-    // After QUIT, a connection lingers until the client closes it, but it gets no more messages.
-    if (kind === 'invalidate' && connection.client.quits) continue;
+    if (kind === 'invalidate' && !acceptsInvalidations(connection.client)) continue;
     if (kind === 'unblock') {
       const { waiting: who, endReplicaWait } = connection.client;
       if (endReplicaWait !== undefined) endReplicaWait(question.error);
@@ -57,4 +58,12 @@ export async function answerQuestion(
     }
   }
   return { ids, lines };
+}
+
+/**
+ * After QUIT, a connection lingers until the client closes it, but it gets no more messages. A client of Sentinel
+ * can take any message for the address of a new master, and send its password there.
+ */
+function acceptsInvalidations({ quits, user, subscriptions }: Client): boolean {
+  return !quits && user.isLoggedIn && subscriptions?.names.channel.has(sentinelChannel) !== true;
 }

@@ -40,7 +40,8 @@ const tracking: Subcommand = {
 };
 
 /** Returns an error if the options are malformed. */
-async function parseOptions({ arguments: given, services }: Call): Promise<GivenOptions | string> {
+async function parseOptions(call: Call): Promise<GivenOptions | string> {
+  const { arguments: given, connection, services } = call;
   const words = new Set<string>();
   const prefixes: string[] = [];
   let redirect = 0;
@@ -51,7 +52,9 @@ async function parseOptions({ arguments: given, services }: Call): Promise<Given
       if (redirect !== 0) return 'ERR A client can only redirect to a single other client';
       const id = parseInteger(value);
       if (id === undefined) return 'ERR value is not an integer or out of range';
-      const found = await services.ask({ kind: 'clients', filter: { ids: [id] } });
+      // The sender chooses the names in these messages, so it must not reach other users.
+      const filter = { ids: [id], user: connection.client.user.name };
+      const found = await services.ask({ kind: 'clients', filter });
       if (found.every(({ ids }) => ids.length === 0)) {
         return 'ERR The client ID you want redirect to does not exist';
       }

@@ -316,7 +316,8 @@ export class Tracking {
       if (protocol === 3) who.push(invalidationFrame(messages, 3));
       return;
     }
-    const filter = { ids: [redirect] };
+    // Either connection can have logged in as another user since CLIENT TRACKING.
+    const filter = { ids: [redirect], user: client.user.name };
     const answers = await this.#context.ask({ kind: 'invalidate', filter, messages });
     tracking.isRedirectBroken = answers.every(({ ids }) => ids.length === 0);
     if (tracking.isRedirectBroken && protocol === 3) who.push(brokenRedirectFrame(redirect));
