@@ -1,5 +1,6 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
 import { setTimeout as wait } from 'node:timers/promises';
+import { formatAddress } from '../addresses.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
@@ -117,7 +118,7 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
     if (!(error instanceof ReplyError)) throw error;
     // Such a server accepts replicas later, and a scan would miss its further writes.
     if (/^(BUSY|LOADING|NOMASTERLINK|MASTERDOWN)\b/.test(error.message)) {
-      throw refusalOf(nameMaster(master), error);
+      throw refusalOf(formatAddress(master), error);
     }
     return undefined;
   });
@@ -129,7 +130,7 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
     options.cutOver.countMaster();
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
-    throw refusalOf(nameMaster(master), error);
+    throw refusalOf(formatAddress(master), error);
   }
 }
 
@@ -142,18 +143,18 @@ export async function findMasters(
   options: ConnectOptions,
 ): Promise<readonly Master[]> {
   const { masters } = await listMasters(address, options);
-  for (const [first, second] of Map.groupBy(masters, nameMaster).values()) {
-    if (first !== undefined && second !== undefined) throw sharedAddressError(first);
+  const addresses = new Set<string>();
+  for (const master of masters) {
+    if (addresses.has(formatAddress(master))) throw sharedAddressError(master);
+    addresses.add(formatAddress(master));
   }
   return masters;
 }
 
-const nameMaster = ({ host, port }: RedisAddress): string => `${host}:${port}`;
-
 const sharedAddressError = (master: RedisAddress): RdbError =>
   new RdbError(
     'INVALID',
-    `${nameMaster(master)} doesn't lead to one certain master of the source, so keys can be missing: let each master announce its own address (cluster-preferred-endpoint-type), and import again with --flush`,
+    `${formatAddress(master)} doesn't lead to exactly one master of the source, so keys can be missing: let each master announce its own address (cluster-preferred-endpoint-type), and import again with --flush`,
   );
 
 async function listMasters(address: RedisAddress, options: ConnectOptions): Promise<MasterList> {
@@ -193,7 +194,7 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };
     const tls = tlsOfMaster(address, details);
-    masters.set(`${id} ${nameMaster(found)}`, { ...found, tls, id: String(id) });
+    masters.set(`${id} ${formatAddress(found)}`, { ...found, tls, id: String(id) });
   }
   const slotOwners = owners.sort().join();
   return {

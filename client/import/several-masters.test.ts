@@ -145,7 +145,7 @@ describe('an import of several masters', function () {
       await using source = await FakeSource.start({ file, commands: [], answer });
       const address = { host: '127.0.0.1', port: Number(new URL(source.url).port) };
       const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
-      expect(String(failure)).to.contain(":6379 doesn't lead to one certain master");
+      expect(String(failure)).to.contain(":6379 doesn't lead to exactly one master");
     });
   }
 
@@ -174,7 +174,7 @@ describe('an import of several masters', function () {
   for (const [moved, message] of [
     ['a slot', 'slots of the source have moved'],
     ['a part of a slot', 'is moving the slot 1'],
-    ['an address', "doesn't lead to one certain master"],
+    ['an address', "doesn't lead to exactly one master"],
   ] as const) {
     it(`fails if ${moved} has moved to a master that it doesn't follow`, async () => {
       await using target = await start('equal');
