@@ -62,7 +62,7 @@ export async function answerQuestion(
 
 /**
  * After QUIT, a connection lingers until the client closes it, but it gets no more messages. A client of Sentinel
- * can take any message for the address of a new master, and send its password there.
+ * can take any message for the address of a new master, and send its password there. At the port `sentinel`, no client is logged in.
  */
 function acceptsInvalidations({ quits, user, subscriptions }: Client): boolean {
   return !quits && user.isLoggedIn && subscriptions?.names.channel.has(sentinelChannel) !== true;

@@ -21,7 +21,7 @@ export class HeldInput {
   /** How often a buffer in the arena has replaced another one since the bytes began. */
   #growths = 0;
   #memoryIsFull = false;
-  /** A short incomplete command has found no room on the heap, and no input has found some since then. */
+  /** The heap was full when an incomplete command last needed it. That command can then also wait in the arena. */
   #isDisplaced = false;
 
   /**
