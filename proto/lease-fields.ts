@@ -60,8 +60,9 @@ export function label(annotation: string): string {
 }
 
 export function fail(field: string, value: unknown, validForm: string): Failure {
-  const shown =
-    value === undefined ? 'missing' : `${JSON.stringify(value)?.slice(0, shownCharactersMax)}`;
+  const json = `${JSON.stringify(value)?.slice(0, shownCharactersMax)}`;
+  // JSON escapes only the control characters below the space.
+  const shown = value === undefined ? 'missing' : json.replaceAll(/\p{Cc}/gu, '?');
   return { ok: false, error: { field, message: `${field} is ${shown}: it must be ${validForm}` } };
 }
 
@@ -125,10 +126,10 @@ export function readInteger(
 export function readText(lease: Fields, annotation: string): Result<string | undefined> {
   const text = annotationOf(lease, annotation);
   if (text === undefined) return { ok: true, content: undefined };
-  if (typeof text === 'string' && text.length > 0 && text.length <= annotationCharactersMax) {
-    return { ok: true, content: text };
-  }
-  return fail(label(annotation), text, 'a text that is not empty');
+  const isShort = typeof text === 'string' && text.length <= annotationCharactersMax;
+  // The status shows these texts, so a node must not be able to control an administrator's terminal.
+  if (isShort && /^\P{Cc}+$/u.test(text)) return { ok: true, content: text };
+  return fail(label(annotation), text, 'a text that is not empty and has no control characters');
 }
 
 export function readJson(

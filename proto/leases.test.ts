@@ -189,6 +189,18 @@ describe('contents of Leases', () => {
     expect(read.ok ? 'read' : read.error.message).to.contain('rdb.dev/addresses is missing');
   });
 
+  for (const name of ['version', 'zone', 'host', 'podUid'] as const) {
+    it(`of a node are rejected if ${name} could control a terminal`, () => {
+      for (const text of ['0.2\u001b[2J', '0.2\u009b2J', '0.2\nReady']) {
+        const read = parseNodeLease({ annotations: { [annotationNames[name]]: text }, spec: {} });
+        const message = read.ok ? 'read' : read.error.message;
+        expect(message)
+          .to.contain('no control characters')
+          .and.not.match(/\p{Cc}/u);
+      }
+    });
+  }
+
   it('of a node can be written with the last revision, and are rejected then', () => {
     const read = parseNodeLease({ annotations: {}, spec: {} });
     const write = read.ok && formatNodeLease({ ...read.content, revision: Number(last) });
