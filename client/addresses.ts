@@ -14,9 +14,12 @@ export function parseAddress(text: string): Address | undefined {
   const bare = /^[0-9a-fA-F:]*::?[0-9a-fA-F:.]*$/.test(text) && text.split(':').length > 2;
   const host = bracketed?.[1] ?? plain?.[1] ?? (bare ? text : undefined);
   const port = Number(bracketed?.[2] ?? plain?.[2] ?? grpcPort);
-  if (host === undefined || port < 1 || port > 65_535) return undefined;
-  return { host, port };
+  return host !== undefined && isValidPort(port) ? { host, port } : undefined;
 }
+
+/** Whether a client can connect to this TCP port. */
+export const isValidPort = (port: number): boolean =>
+  Number.isInteger(port) && port >= 1 && port <= 65_535;
 
 /** `host:port`, with brackets around an IPv6 address. */
 export function formatAddress({ host, port }: Address): string {

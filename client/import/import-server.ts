@@ -1,6 +1,6 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { formatAddress } from '../addresses.ts';
+import { formatAddress, isValidPort } from '../addresses.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
@@ -190,6 +190,12 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
   for (const range of ranges) {
     const [first, last, master] = requireList(range, 'CLUSTER SLOTS');
     const [host, port, id, details] = requireList(master, 'CLUSTER SLOTS');
+    if (!isValidPort(Number(port))) {
+      throw new RdbError(
+        'INVALID',
+        `${source.name} names a master without a valid port in CLUSTER SLOTS: correct its cluster-announce-port, or import its RDB file`,
+      );
+    }
     owners.push(`${first}-${last} ${id}`);
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };

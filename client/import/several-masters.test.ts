@@ -133,6 +133,20 @@ describe('an import of several masters', function () {
     expect(failure).to.contain('4096 slots without a working master');
   });
 
+  for (const port of [':99999', ':0', ':-1', '+none']) {
+    it(`refuses a master whose port is ${port.slice(1)}`, async () => {
+      const answers: Readonly<Record<string, string>> = {
+        cluster: bulk('cluster_enabled:1'),
+        SLOTS: `*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n+127.0.0.1\r\n${port}\r\n`,
+      };
+      const answer = ([, word = '']: readonly string[]) => answers[word];
+      await using source = await FakeSource.start({ file, commands: [], answer });
+      const address = { host: '127.0.0.1', port: Number(new URL(source.url).port) };
+      const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
+      expect(String(failure)).to.contain('names a master without a valid port');
+    });
+  }
+
   for (const host of ['$-1\r\n', bulk('common.example')]) {
     it(`refuses masters that share the host ${JSON.stringify(host)} and a port`, async () => {
       const range = (slot: number): string =>
