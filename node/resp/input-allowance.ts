@@ -1,7 +1,7 @@
 /**
- * Bounds the memory of the incomplete and waiting commands of a thread: short ones on the heap,
- * long ones in buffers of the arena. When there is no room, it disconnects the slowest senders to
- * make room for clients that make progress.
+ * Bounds the memory of the incomplete and waiting commands of a thread, on the heap and in buffers
+ * of the arena. `HeldInput` chooses between them. When there is no room, this class disconnects the
+ * slowest senders to make room for clients that make progress.
  *
  * An open transaction keeps its memory until more input arrives. So transactions get only a part of
  * the heap, and have their own bound in the arena. Commands that wait for elements on the port `any` share both.

@@ -79,8 +79,8 @@ export const inputLimits = {
   /** These commands share blocks of at least this length. Larger: fewer transactions fit. */
   queuedBlockBytes: 256 * kibibyte,
   /**
-   * Share of the data budget for long incomplete commands of all threads. Small, because data comes
-   * first. One more command of each thread can grow beyond it, so that one always ends.
+   * Share of the data budget for the waiting input of all threads: long commands, and short ones if the heap is
+   * full. Small, because data comes first. One more command of each thread can grow beyond it, so that one always ends.
    */
   heldArenaShare: 1 / 8,
   /**

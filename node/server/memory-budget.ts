@@ -47,7 +47,7 @@ export interface MemoryBounds {
 
 interface ArenaMemory {
   /**
-   * Records, tables, incomplete long commands, and a reserve for removals. Clients see it as
+   * Records, tables, a part of the waiting input, and a reserve for removals. Clients see it as
    * `maxmemory`.
    */
   readonly dataBytes: number;
