@@ -252,20 +252,25 @@ describe('users', () => {
   });
 
   it('can not send the clients of Sentinel to another address', async () => {
-    const subscribed = (channel: string, count: number): string =>
-      `*3\r\n$9\r\nsubscribe\r\n$${channel.length}\r\n${channel}\r\n:${count}\r\n`;
     await using served = await serveResp({ users });
     await using victim = await RawClient.connect(served.port);
     await victim.expect(['AUTH', 'default-secret'], '+OK\r\n');
-    await victim.expect(['SUBSCRIBE', '+switch-master'], subscribed('+switch-master', 1));
-    await victim.expect(['SUBSCRIBE', 'last'], subscribed('last', 2));
+    // Client libraries subscribe to these. rueidis also connects to the address in `+reboot`.
+    const channels = '+switch-master +reboot +sentinel +slave +sdown -sdown +odown'.split(' ');
+    for (const channel of channels) await runCommand(victim, 'SUBSCRIBE', channel);
+    await runCommand(victim, 'PSUBSCRIBE', '*');
     await using reader = await RawClient.connect(served.port);
     await reader.expect(['AUTH', 'reader', 'reader-secret'], '+OK\r\n');
-    const words = ['PUBLISH', '+switch-master', 'mymaster a 6379 elsewhere 6379'];
-    await runCommand(reader, ...words);
-    await runCommand(reader, 'EVAL_RO', callAll, '1', 'a', ...words);
-    await runCommand(reader, 'PUBLISH', 'last', 'x');
-    expect(await readReply(victim)).to.deep.equal(['message', 'last', 'x']);
+    await using app = await RawClient.connect(served.port);
+    await app.expect(['AUTH', 'app', 'app-secret'], '+OK\r\n');
+    for (const channel of [...channels, '+convert-to-slave', '+failover-end']) {
+      const words = ['PUBLISH', channel, 'master mymaster elsewhere 6379'];
+      await reader.expect(words, ':0\r\n');
+      await app.expect(['EVAL', callAll, '1', '{app}1', ...words], ':0\r\n');
+    }
+    // Other names with a sign belong to applications, such as telephone numbers.
+    await reader.expect(['PUBLISH', '+4930', 'x'], ':1\r\n');
+    expect(await readReply(victim)).to.deep.equal(['pmessage', '*', '+4930', 'x']);
   });
 
   it('can not hide a command in a transaction', () =>

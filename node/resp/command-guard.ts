@@ -25,14 +25,14 @@ import { isForeign, unknownCommand } from './dispatch.ts';
 import { noRoomForInput } from './input-allowance.ts';
 import { ShownCommands } from './monitor/shown-commands.ts';
 import { findOtherDatabase, namesDatabase } from './own-database.ts';
-import { sentinelChannel } from './pubsub/pubsub.ts';
+import { switchMasterChannel } from './pubsub/sentinel-events.ts';
 import { findSortProblem, scriptPermission } from './script-permission.ts';
 import { type ClientTracking, findWrittenKeys } from './tracking/client-tracking.ts';
 
 const star = 0x2a;
 const lineFeed = 0x0a;
 
-const sentinelChannelBytes = Buffer.from(sentinelChannel);
+const switchMasterBytes = Buffer.from(switchMasterChannel);
 /** Subcommands of CLIENT that only concern the own connection, with which clients begin. */
 const introductions: ReadonlySet<string> = new Set(['SETINFO', 'SETNAME', 'MAINT_NOTIFICATIONS']);
 
@@ -418,7 +418,7 @@ function isForSentinel({ name }: CommandRow): boolean {
   const first = reader.argument(1);
   return name === 'CLIENT'
     ? introductions.has(word(first))
-    : name === 'SUBSCRIBE' && reader.count === 2 && sentinelChannelBytes.equals(first);
+    : name === 'SUBSCRIBE' && reader.count === 2 && switchMasterBytes.equals(first);
 }
 
 function findKeyProblem(user: User, row: CommandRow): string | undefined {

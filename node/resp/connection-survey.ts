@@ -6,7 +6,7 @@ import type { ClientTime } from '../runtime/client-time.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Client } from './client-state.ts';
 import { describeConnection } from './commands/client-list.ts';
-import { sentinelChannel } from './pubsub/pubsub.ts';
+import { switchMasterChannel } from './pubsub/sentinel-events.ts';
 import { type Answer, matches, type Question } from './questions.ts';
 import type { RespConnection } from './resp-connection.ts';
 import { invalidationFrame } from './tracking/invalidations.ts';
@@ -65,5 +65,7 @@ export async function answerQuestion(
  * can take any message for the address of a new master, and send its password there. At the port `sentinel`, no client is logged in.
  */
 function acceptsInvalidations({ quits, user, subscriptions }: Client): boolean {
-  return !quits && user.isLoggedIn && subscriptions?.names.channel.has(sentinelChannel) !== true;
+  return (
+    !quits && user.isLoggedIn && subscriptions?.names.channel.has(switchMasterChannel) !== true
+  );
 }

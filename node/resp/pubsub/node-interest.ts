@@ -4,6 +4,7 @@
  */
 import { Glob } from '../../engine/glob.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import { isSentinelEvent } from './sentinel-events.ts';
 import type { SubscriptionKind } from './subscriptions.ts';
 
 /** One change of a client's subscriptions. */
@@ -101,6 +102,7 @@ export class NodeInterest {
 
   /** Number of clients of this node that get a message. -1: the patterns take too long. */
   countReceivers(channel: string, isSharded: boolean): number {
+    if (isSentinelEvent(channel, isSharded)) return 0;
     if (isSharded) return this.countClients('shard', channel);
     const { patterns, isComplete } = this.matchingPatterns(channel);
     if (!isComplete) return -1;

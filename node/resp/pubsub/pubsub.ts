@@ -18,6 +18,7 @@ import { aliasOfEvent } from './event-channels.ts';
 import { LocalSubscribers } from './local-subscribers.ts';
 import { type InterestChange, NodeInterest } from './node-interest.ts';
 import { RemoteSubscribers } from './remote-subscribers.ts';
+import { isSentinelEvent, switchMasterChannel } from './sentinel-events.ts';
 import {
   ClientSubscriptions,
   type Subscriber,
@@ -27,9 +28,6 @@ import {
 import { type MeshPorts, ThreadMesh } from './thread-mesh.ts';
 import type { RoutedPublication } from './thread-messages.ts';
 import { UncommittedMessages } from './uncommitted-messages.ts';
-
-/** Clients of Redis Sentinel connect to the address in a message of this channel, and send their password there. */
-export const sentinelChannel = '+switch-master';
 
 /** Sends messages to all other nodes. */
 export interface PublicationNetwork {
@@ -134,6 +132,7 @@ export class PubSub {
     });
     const { keptMessages } = engine;
     keptMessages.countReceivers = (channel, isSharded) => {
+      if (isSentinelEvent(channel, isSharded)) return 0;
       interest.matchSteps = 0;
       const receivers = interest.countReceivers(channel, isSharded);
       keptMessages.work += interest.matchSteps / stepsOfWork;
@@ -288,7 +287,7 @@ export class PubSub {
   #sendToThreads(publication: Publication, isForNodes: boolean): void {
     const { ports, thread, time } = this.#options;
     const { channel, isSharded } = publication;
-    if (!isSharded && channel === sentinelChannel) return;
+    if (isSentinelEvent(channel, isSharded)) return;
     const hasPatterns = !isSharded && this.interest.size('pattern') > 0;
     for (let to = 0; to < ports.length; to++) {
       const goesToNodes = isForNodes && to === replicationHome;
@@ -428,7 +427,7 @@ export class PubSub {
   /** Every thread remembers the name. */
   #costOf(kind: SubscriptionKind, name: string): number {
     // This channel needs no login, so it must not take the memory of users. The number of connections bounds its cost.
-    if (kind === 'channel' && name === sentinelChannel) return 0;
+    if (kind === 'channel' && name === switchMasterChannel) return 0;
     const nameBytes = name.length * (kind === 'pattern' ? patternBytesOfCharacter : 1);
     return subscriptionBytes + (interestBytes + nameBytes) * this.#options.ports.length;
   }
