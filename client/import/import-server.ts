@@ -28,6 +28,7 @@ export interface Master extends RedisAddress {
 
 interface MasterList {
   readonly masters: readonly Master[];
+  readonly isCluster: boolean;
   /** The ID of the server that has sent the list, if it has named one. */
   readonly senderId?: string | undefined;
 }
@@ -103,14 +104,22 @@ async function requireSameOwners(
 ): Promise<void> {
   for (const master of masters) {
     if (master.slotOwners === undefined) continue;
-    const { masters: found, senderId = master.id } = await listMasters(master, options);
-    if (senderId !== master.id) throw sharedAddressError(master);
-    if (found[0]?.slotOwners === master.slotOwners) continue;
+    if ((await readSlotOwners(master, options)) === master.slotOwners) continue;
     throw new RdbError(
       'INVALID',
       'slots of the source have moved to another master, so keys can be missing: import again with --flush, while nobody moves slots',
     );
   }
+}
+
+/** Returns the owners of all slots, as this master of a Redis Cluster knows them. Rejects if another server answers. */
+async function readSlotOwners(
+  master: Master,
+  options: ConnectOptions,
+): Promise<string | undefined> {
+  const { masters, isCluster, senderId = master.id } = await listMasters(master, options);
+  if (!isCluster || senderId !== master.id) throw wrongAddressError(master);
+  return masters[0]?.slotOwners;
 }
 
 async function importMaster(master: RedisAddress, options: FollowOptions): Promise<void> {
@@ -136,22 +145,25 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
 
 /**
  * Returns all masters of the Redis Cluster to which the server belongs, or only this server. Rejects with
- * RdbError if that is a replica, if it is moving a slot, if slots have failed, or if masters share an address.
+ * RdbError if that is a replica, if a slot is moving, if slots have failed, or if a master announces a wrong address.
  */
 export async function findMasters(
   address: RedisAddress,
   options: ConnectOptions,
 ): Promise<readonly Master[]> {
-  const { masters } = await listMasters(address, options);
+  const { masters, isCluster } = await listMasters(address, options);
+  if (!isCluster) return masters;
   const addresses = new Set<string>();
   for (const master of masters) {
-    if (addresses.has(formatAddress(master))) throw sharedAddressError(master);
+    if (addresses.has(formatAddress(master))) throw wrongAddressError(master);
     addresses.add(formatAddress(master));
   }
+  // Otherwise the import would copy and pause a foreign server before it notices that.
+  for (const master of masters) await readSlotOwners(master, options);
   return masters;
 }
 
-const sharedAddressError = (master: RedisAddress): RdbError =>
+const wrongAddressError = (master: RedisAddress): RdbError =>
   new RdbError(
     'INVALID',
     `${formatAddress(master)} doesn't lead to exactly one master of the source, so keys can be missing: let each master announce its own address (cluster-preferred-endpoint-type), and import again with --flush`,
@@ -167,7 +179,7 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
   });
   if (!/^cluster_enabled:1/m.test(String(information))) {
     requireMaster(await ask(source, 'INFO', 'replication'));
-    return { masters: [address] };
+    return { masters: [address], isCluster: false };
   }
   const nodes = String(await ask(source, 'CLUSTER', 'NODES'));
   const [, moving] = /\[(\d+)-[<>]-/.exec(nodes) ?? [];
@@ -205,6 +217,7 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
   const slotOwners = owners.sort().join();
   return {
     masters: [...masters.values()].map((master) => ({ ...master, slotOwners })),
+    isCluster: true,
     senderId: /^(\S+) \S+ myself\b/m.exec(nodes)?.[1],
   };
 }

@@ -163,6 +163,29 @@ describe('an import of several masters', function () {
     });
   }
 
+  for (const [kind, foreignAnswers] of [
+    ['a server without a cluster', { cluster: bulk('cluster_enabled:0') }],
+    ['another master', { NODES: bulk('other :0@0 myself,master') }],
+  ] as const) {
+    it(`refuses an address that leads to ${kind}, before it copies or pauses anything`, async () => {
+      const portOf = ({ url }: FakeSource): number => Number(new URL(url).port);
+      const answer = ([, word = '']: readonly string[]): string | undefined =>
+        ({
+          cluster: bulk('cluster_enabled:1'),
+          SLOTS: `*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n${bulk('')}:${portOf(foreign)}\r\n+id\r\n`,
+        })[word];
+      const answers: Readonly<Record<string, string>> = foreignAnswers;
+      await using foreign = await FakeSource.start({
+        ...{ file, commands: [] },
+        answer: (words) => answers[words[1] ?? ''] ?? answer(words),
+      });
+      await using entry = await FakeSource.start({ file, commands: [], answer });
+      const address = { host: '127.0.0.1', port: portOf(entry) };
+      const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
+      expect(String(failure)).to.contain(`:${portOf(foreign)} doesn't lead to exactly one master`);
+    });
+  }
+
   it('refuses a cluster without slots', async () => {
     const answers: Readonly<Record<string, string>> = {
       cluster: bulk('cluster_enabled:1'),
