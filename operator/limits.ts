@@ -13,6 +13,11 @@ export const limits = {
    * of 63 characters.
    */
   clusterNameCharactersMax: 52,
+  /**
+   * A lookup of a pod first tries `NAME-1023.NAME-nodes.NAMESPACE.svc.NAMESPACE.svc.cluster.local`.
+   * Above 253 characters, glibc gives up instead of trying the next search domain.
+   */
+  nameAndNamespaceCharactersMax: 108,
 
   /**
    * First wait after a failed reconcile. A shorter wait would add load to an API server that is

@@ -55,6 +55,7 @@ export function resolveSpec(cluster: RDbCluster, splits = 0): Resolved {
   const threads = threadsOf(spec);
   const memoryLimitBytes = memoryLimitOf(spec);
   const problems = [
+    ...findNameProblems(cluster),
     ...findProblems(cluster, threads, memoryLimitBytes),
     ...findStorageProblems(spec),
     ...findSplitProblems(cluster, splits),
@@ -117,15 +118,22 @@ function persistenceOf(
   };
 }
 
+function findNameProblems({ metadata: { name, namespace } }: RDbCluster): string[] {
+  if (name.endsWith('-nodes')) return [`the name ${name} ends in -nodes: choose another one`];
+  const charactersMax = Math.min(
+    limits.clusterNameCharactersMax,
+    limits.nameAndNamespaceCharactersMax - namespace.length,
+  );
+  if (name.length <= charactersMax) return [];
+  return [
+    `the name ${name} is too long for the DNS names of pods in this namespace: create the cluster again, ` +
+      `with a name of at most ${charactersMax} characters`,
+  ];
+}
+
 function findProblems(cluster: RDbCluster, threads: number, memoryLimitBytes: number): string[] {
-  const { spec, metadata } = cluster;
+  const { spec } = cluster;
   const problems: string[] = [];
-  if (metadata.name.length > limits.clusterNameCharactersMax || metadata.name.endsWith('-nodes')) {
-    problems.push(
-      `the name ${metadata.name} is too long or ends in -nodes: choose one of at most ` +
-        `${limits.clusterNameCharactersMax} characters`,
-    );
-  }
   const nodes = wantedNodes(cluster);
   if (spec.replicationFactor > nodes) {
     problems.push(
