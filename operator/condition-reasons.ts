@@ -372,7 +372,7 @@ export const reasons = {
       status: false,
       meaning: 'The cluster lacks keys of the backup.',
       action:
-        'The logs of the Job have the cause. If the cluster has no keys yet, correct the cause and delete the Job. If the cluster has keys that you need, remove `spec.restoreFrom`. Otherwise correct the cause, delete the cluster, and create it again. If memory was full, raise `spec.nodes` first.',
+        'The logs of the Job have the cause. If the cluster has no keys yet, correct the cause and delete the Job. If the cluster has keys that you need, remove `spec.restoreFrom`. Otherwise correct the cause, delete the cluster and its volume claims, and create it again. If memory was full, raise `spec.nodes` first.',
     },
   },
   ExternallyReachable: {

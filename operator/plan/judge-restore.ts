@@ -13,7 +13,7 @@ export function judgeRestore({ findings, cluster }: Context): NewCondition[] {
     return [newCondition('Restored', 'RestoreComplete')];
   }
   if (!hasEnded(job, 'failed')) return [newCondition('Restored', 'Restoring', restoreObstacle)];
-  const text = `Job ${job?.metadata.name} has failed, and its logs have the reason, unless its pod was deleted. If it has written no key, correct the cause and delete the Job. Otherwise remove spec.restoreFrom to keep the cluster as it is, or delete the cluster, and create it again, with more nodes if memory was full`;
+  const text = `Job ${job?.metadata.name} has failed, and its logs have the reason, unless its pod was deleted. If it has written no key, correct the cause and delete the Job. Otherwise remove spec.restoreFrom to keep the cluster as it is, or delete the cluster and its volume claims, and create it again, with more nodes if memory was full`;
   return [newCondition('Restored', 'RestoreFailed', text)];
 }
 
