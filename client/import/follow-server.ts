@@ -10,6 +10,7 @@ import { connectSource } from './connect-source.ts';
 import type { CutOver } from './cut-over.ts';
 import type { DatabaseMap } from './database-map.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
+import type { RequireOwnKey } from './foreign-slots.ts';
 import { importKeys } from './import-keys.ts';
 import type { ImportReport, SourceProgress } from './import-report.ts';
 import { cutOverSilenceMs, offsetPollMs, pauseMs, progressMs } from './limits.ts';
@@ -31,6 +32,7 @@ export interface FollowOptions {
   readonly cutOver: CutOver;
   /** Other masters of a Redis Cluster have further keys. */
   readonly hasOtherMasters: boolean;
+  readonly requireOwnKey: RequireOwnKey;
 }
 
 /**

@@ -4,6 +4,7 @@ import { type ByteReader, FormatError } from './byte-reader.ts';
 import type { ClusterWriter } from './cluster-writer.ts';
 import type { DatabaseMap } from './database-map.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
+import type { RequireOwnKey } from './foreign-slots.ts';
 import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf } from './key-names.ts';
@@ -20,6 +21,7 @@ export interface ImportKeysOptions {
   readonly name: string;
   /** Gets the keys with an expiry, also those that have expired. */
   readonly expiring?: ExpiringKeys;
+  readonly requireOwnKey?: RequireOwnKey;
 }
 
 /**
@@ -28,12 +30,13 @@ export interface ImportKeysOptions {
  */
 export async function importKeys(
   reader: ByteReader,
-  { writer, report, databaseMap, replaces, name, expiring }: ImportKeysOptions,
+  { writer, report, databaseMap, replaces, name, expiring, requireOwnKey }: ImportKeysOptions,
 ): Promise<void> {
   let latest: Buffer | undefined;
   const handler: RdbHandler = {
     onPart: (part) => {
       const { database, key, expireAtMs } = part;
+      requireOwnKey?.(key);
       expiring?.notePart(part);
       if (database >= databases) return undefined;
       const isFirst = key !== latest;

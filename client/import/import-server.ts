@@ -1,5 +1,6 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
 import { setTimeout as wait } from 'node:timers/promises';
+import type { SlotRange } from '@r-db/proto/slots.ts';
 import { formatAddress, isValidPort } from '../addresses.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
@@ -7,12 +8,14 @@ import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource, SourceError } from './connect-source.ts';
 import { CutOver, PausedSourceError } from './cut-over.ts';
 import { type FollowOptions, followServer } from './follow-server.ts';
+import { createSlotCheck } from './foreign-slots.ts';
 import { cutOverPollMs, cutOverSilenceMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
 import { requireList, requireMaster } from './source-keys.ts';
 
-export interface ServerImportOptions extends Omit<FollowOptions, 'cutOver' | 'hasOtherMasters'> {
+export interface ServerImportOptions
+  extends Omit<FollowOptions, 'cutOver' | 'hasOtherMasters' | 'requireOwnKey'> {
   /** Resolves when the cluster should take over. Until then, the import follows the source. */
   readonly cutOver: Promise<void>;
   /** Rejects if the cluster has lost imported keys. It is called before the pause and after the last write. */
@@ -24,6 +27,8 @@ export interface Master extends RedisAddress {
   readonly slotOwners?: string;
   /** Its ID in a Redis Cluster. */
   readonly id?: string;
+  /** Its slots in a Redis Cluster. */
+  readonly slots?: readonly SlotRange[];
 }
 
 interface MasterList {
@@ -56,11 +61,12 @@ export async function importMasters(
     await options.checkCluster?.();
   });
   await Promise.all(
-    masters.map((master) =>
-      importMaster(master, { ...options, cutOver, signal, hasOtherMasters }).catch(
-        (error: unknown) => failure.abort(error),
-      ),
-    ),
+    masters.map((master) => {
+      const foreignSlots = masters.flatMap((one) => (one === master ? [] : (one.slots ?? [])));
+      const requireOwnKey = createSlotCheck(formatAddress(master), foreignSlots);
+      const following = { ...options, cutOver, signal, hasOtherMasters, requireOwnKey };
+      return importMaster(master, following).catch((error: unknown) => failure.abort(error));
+    }),
   );
   // The last writes before the pause can have made a key too long.
   if (cutOver.hasPaused && report.needsAcceptance) failure.abort(missingDataError());
@@ -197,7 +203,7 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
       `${source.name} belongs to a cluster in which no master has a slot: assign the slots, or import its RDB file`,
     );
   }
-  const masters = new Map<string, Master>();
+  const masters = new Map<string, Master & { readonly slots: SlotRange[] }>();
   const owners: string[] = [];
   for (const range of ranges) {
     const [first, last, master] = requireList(range, 'CLUSTER SLOTS');
@@ -212,7 +218,10 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
     // Without a host, it is the server that was asked.
     const found = { ...address, host: String(host ?? '') || address.host, port: Number(port) };
     const tls = tlsOfMaster(address, details);
-    masters.set(`${id} ${formatAddress(found)}`, { ...found, tls, id: String(id) });
+    const name = `${id} ${formatAddress(found)}`;
+    const slots = masters.get(name)?.slots ?? [];
+    slots.push({ firstSlot: Number(first), lastSlot: Number(last) });
+    masters.set(name, { ...found, tls, id: String(id), slots });
   }
   const slotOwners = owners.sort().join();
   return {

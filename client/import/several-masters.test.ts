@@ -1,6 +1,7 @@
 /** Imports a Redis Cluster of two masters. Simulated servers are the source and the target. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { keyToSlot } from '@r-db/proto/slots.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { RedisConnection } from '../redis/redis-connection.ts';
@@ -183,6 +184,49 @@ describe('an import of several masters', function () {
       const address = { host: '127.0.0.1', port: portOf(entry) };
       const failure = await findMasters(address, { timeoutMs: 10_000, signal }).catch(String);
       expect(String(failure)).to.contain(`:${portOf(foreign)} doesn't lead to exactly one master`);
+    });
+  }
+
+  /** The first master has the key `key` in its copy or in its changes. Returns the error of the import. */
+  async function importKeyOf(owner: 'first' | 'second', place: 'copy' | 'changes') {
+    const emptyFile = Buffer.from('REDIS0004\xff', 'latin1');
+    const fileWithKey = Buffer.from('REDIS0004\0\x03key\x03old\xff', 'latin1');
+    const addressOf = ({ url }: FakeSource) => ({
+      host: '127.0.0.1',
+      port: Number(new URL(url).port),
+    });
+    const range = (slot: number, source: FakeSource): string =>
+      `*3\r\n:${slot}\r\n:${slot}\r\n*2\r\n${bulk('')}:${addressOf(source).port}\r\n`;
+    const [own, other] = owner === 'first' ? [keyToSlot('key'), 0] : [0, keyToSlot('key')];
+    const answer = ([, word = '']: readonly string[]): string | undefined =>
+      ({
+        cluster: bulk('cluster_enabled:1'),
+        SLOTS: `*2\r\n${range(own, first)}${range(other, second)}`,
+      })[word];
+    await using target = await start('equal');
+    await using first = await FakeSource.start({
+      file: place === 'copy' ? fileWithKey : emptyFile,
+      commands: place === 'copy' ? [] : [['SET', 'key', 'old']],
+      answer,
+    });
+    await using second = await FakeSource.start({ file: emptyFile, commands: [], answer });
+    const options = { ...common, report: new ImportReport(), signal };
+    const writer = {
+      ...{ write: async () => undefined, settle: async () => undefined, valueBytesMax: 1024 },
+      evictions: { countNewEvictions: async () => 0 },
+      connectAgain: () => RedisConnection.open(addressOf(target), options),
+    } as unknown as ClusterWriter;
+    const masters = await findMasters(addressOf(first), options);
+    const cutOver = Promise.resolve();
+    return await importMasters(masters, { ...options, writer, cutOver }).catch(String);
+  }
+
+  for (const place of ['copy', 'changes'] as const) {
+    it(`fails if a master has a key of another master's slot in its ${place}`, async () => {
+      expect(await importKeyOf('first', place)).to.equal(undefined);
+      expect(String(await importKeyOf('second', place))).to.contain(
+        'has a key in the slot 12539 of another master',
+      );
     });
   }
 

@@ -21,6 +21,7 @@ import type { OnReply, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import type { DatabaseMap } from './database-map.ts';
 import type { ExpiringKeys } from './expiring-keys.ts';
+import type { RequireOwnKey } from './foreign-slots.ts';
 import { groupCommands, type PlannedCommand } from './group-commands.ts';
 import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
@@ -49,6 +50,8 @@ export interface StreamWriterOptions {
   readonly replaces: boolean;
   /** The longest value that the cluster accepts. */
   readonly valueBytesMax: number;
+  /** Copies need no such check, because the source refuses to send the keys of other masters. */
+  readonly requireOwnKey?: RequireOwnKey;
   /** Default: `rememberedKeysMax`. */
   readonly keysMax?: number;
 }
@@ -156,7 +159,8 @@ export class StreamWriter {
 
   #repeatCommand(command: PlannedCommand, keys: readonly Buffer[]): void {
     const { words, offset, database } = command;
-    const { expiring, replaces, report } = this.#options;
+    const { expiring, replaces, report, requireOwnKey } = this.#options;
+    for (const key of keys) requireOwnKey?.(key);
     const names = namesOf(database, keys);
     const overwrites = overwritesKeys(words);
     const isUnknown = (name: string): boolean =>
