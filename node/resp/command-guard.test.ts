@@ -263,7 +263,12 @@ describe('users', () => {
     await reader.expect(['AUTH', 'reader', 'reader-secret'], '+OK\r\n');
     await using app = await RawClient.connect(served.port);
     await app.expect(['AUTH', 'app', 'app-secret'], '+OK\r\n');
-    for (const channel of [...channels, '+convert-to-slave', '+failover-end']) {
+    for (const channel of [
+      ...channels,
+      '+convert-to-slave',
+      '+failover-end',
+      '+redirect-to-master',
+    ]) {
       const words = ['PUBLISH', channel, 'master mymaster elsewhere 6379'];
       await reader.expect(words, ':0\r\n');
       await app.expect(['EVAL', callAll, '1', '{app}1', ...words], ':0\r\n');

@@ -21,6 +21,8 @@ const eventChannels: ReadonlySet<string> = new Set([
   ...['-failover-abort-master-timeout', '-failover-abort-slave-timeout'],
   ...['-failover-abort-no-good-slave', '-cmd-link-reconnection', '-pubsub-link-reconnection'],
   ...['+script-child', '-script-child', '-script-error', '-script-timeout'],
+  // Only early versions of Sentinel sent this event, but some clients still connect to its address.
+  '+redirect-to-master',
 ]);
 
 /** Whether nodes drop the messages of this channel. Clients of Sentinel use no sharded channels. */
