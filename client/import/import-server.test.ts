@@ -379,6 +379,22 @@ describe('rdb import of a live server', function () {
     expect(ordered.code).to.equal(exitCodes.failed);
   });
 
+  it('reports the functions of a source that accepts no replicas', async () => {
+    for (const [libraries, code] of [
+      ['*2\r\n*0\r\n*0\r\n', exitCodes.failed],
+      ['*0\r\n', exitCodes.ok],
+      ["-ERR unknown command 'FUNCTION'\r\n", exitCodes.ok],
+    ] as const) {
+      await using source = await FakeSource.start({
+        ...{ file, commands: [], refusesReplicas: true },
+        answer: ([name]) => (name === 'FUNCTION' ? libraries : undefined),
+      });
+      const ran = await target.rdb(['import', source.url, '--flush']);
+      expect(ran.code).to.equal(code);
+      expect(ran.err.includes('2: a library of functions')).to.equal(code === exitCodes.failed);
+    }
+  });
+
   it('copies the strings of a source without DUMP, and names its other keys', async () => {
     const values: Record<string, string> = { text: '$2\r\nhi\r\n', list: '-WRONGTYPE no\r\n' };
     const answer = ([name = '', key = '']: readonly string[]) =>

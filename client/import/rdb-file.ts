@@ -46,6 +46,9 @@ const checksumVersion = 5;
 /** Versions from this one on belong to Valkey. */
 const valkeyVersion = 80;
 
+/** The problem of each library, because r_db has no functions. */
+export const functionLibrary = 'a library of functions (FCALL)';
+
 /** The problem of an append-only file, which only begins with the format of RDB files. */
 export const laterWrites =
   'the writes behind the snapshot of an append-only file: run SAVE, and import dump.rdb with --flush';
@@ -100,7 +103,7 @@ export async function readRdb(
         break;
       case opcodes.function:
         await readLongString(reader);
-        handler.onRefusedData('a library of functions (FCALL)');
+        handler.onRefusedData(functionLibrary);
         break;
       case opcodes.moduleData:
         handler.onRefusedData(`data of the module ${await skipModuleData(reader)}`);

@@ -7,6 +7,7 @@ import { wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf } from './key-names.ts';
 import { databases, scannedKeys } from './limits.ts';
+import { functionLibrary } from './rdb-file.ts';
 import { decodeKey, expiryOf, parsePage, type SourceKey } from './source-keys.ts';
 
 /** Resolves when the cluster has all keys. Changes during the copy can be missing. */
@@ -30,8 +31,21 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
       for (const decode of found) await writeKey(options, database, await decode());
     } while (cursor !== '0');
   }
+  const libraries = await countLibraries(source);
+  for (let left = libraries; left > 0; left--) report.addProblem(functionLibrary);
   await writer.settle();
   progress.phase = 'done';
+}
+
+/** Returns 0 if the server has no functions, as before Redis 7, or refuses to list them. */
+async function countLibraries(source: RedisConnection): Promise<number> {
+  try {
+    const libraries = await source.call('FUNCTION', 'LIST');
+    return Array.isArray(libraries) ? libraries.length : 0;
+  } catch (error) {
+    if (!(error instanceof ReplyError)) throw error;
+    return 0;
+  }
 }
 
 type Place = Parameters<typeof decodeKey>[0];

@@ -33,6 +33,7 @@ import {
   rememberedKeysMax,
   scannedKeys,
 } from './limits.ts';
+import { functionLibrary } from './rdb-file.ts';
 import { reasonOfReply, refusalIn, refuseLongCommand } from './refused-commands.ts';
 import { canSetExpiry, overwritesKeys, usesFields } from './replicated-keys.ts';
 import type { ReplicatedCommand } from './replication-link.ts';
@@ -278,7 +279,7 @@ export class StreamWriter {
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       if (name === 'FUNCTION') {
-        this.#options.report.addProblem('a library of functions (FCALL)');
+        this.#options.report.addProblem(functionLibrary);
         return [];
       }
       throw new RdbError(
