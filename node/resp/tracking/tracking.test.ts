@@ -214,18 +214,34 @@ describe('CLIENT TRACKING', () => {
       );
     }));
 
-  it('refuses prefixes without memory, also after a client has failed to add some', () =>
+  it('refuses further prefixes without memory, and still reports the earlier ones', () =>
     withTracker(
       ['BCAST', 'PREFIX', 'a', 'PREFIX', 'b'],
       async (tracker, other) => {
         const refusal = '-OOM this node has no memory for more prefixes\r\n';
         const more = ['CLIENT', 'TRACKING', 'ON', 'BCAST', 'PREFIX', 'c'];
         await tracker.expect(more, refusal);
+        await other.expect(more, refusal);
+        await runCommand(other, 'SET', 'a', '1');
+        expect(await readReply(tracker)).to.deep.equal(invalidated('a'));
+        await tracker.expect(['CLIENT', 'TRACKING', 'OFF'], '+OK\r\n');
         await other.expect([...more, 'PREFIX', 'd', 'PREFIX', 'e'], refusal);
         await other.expect(more, '+OK\r\n');
       },
       { pubsubBounds: { queuedBytesMax: 2 ** 20, subscriptionBytesMax: 1000 } },
     ));
+
+  for (const mode of [[], ['OPTOUT']]) {
+    it(`begins with [${mode}] even if subscriptions have all memory, and then lets the client drop each key`, () =>
+      withTracker(
+        mode,
+        async (tracker) => {
+          await runCommand(tracker, 'GET', 'a');
+          expect(await readReply(tracker)).to.deep.equal(invalidated('a'));
+        },
+        { pubsubBounds: { queuedBytesMax: 2 ** 20, subscriptionBytesMax: 0 } },
+      ));
+  }
 
   it('reports the keys of a transaction with a nested MULTI', () =>
     withTracker([], async (tracker, writer) => {

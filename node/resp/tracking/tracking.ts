@@ -43,6 +43,9 @@ const costOfChange = 16;
 /** The keys that a client must drop, and whether each has changed several times. `all`: any key can have changed. */
 type Changes = Map<string, boolean> | 'all';
 
+const prefixBytesOf = (options: TrackingOptions | undefined): number =>
+  options?.mode === 'broadcast' ? TrackedPrefixes.costOf(options.prefixes) : 0;
+
 export class Tracking {
   readonly #context: TrackingContext;
   /** By ID. */
@@ -91,7 +94,7 @@ export class Tracking {
     });
   }
 
-  /** Begins to track the keys of a client, or changes its options. Returns an error if there is no memory. */
+  /** Begins to track the keys of a client, or changes its options. Without memory for its prefixes, returns an error and changes nothing. */
   async start(who: Subscriber, options: TrackingOptions): Promise<string | undefined> {
     this.#starting++;
     if (!who.isDirect) await this.#others?.open();
@@ -104,10 +107,9 @@ export class Tracking {
   #addClient(who: Subscriber, options: TrackingOptions): string | undefined {
     const { client } = who;
     const before = client.tracking?.options;
-    const freed = before?.mode === 'broadcast' ? TrackedPrefixes.costOf(before.prefixes) : 0;
-    const bytes = this.#prefixes.bytes - freed + TrackedPrefixes.costOf(options.prefixes);
-    if (bytes > this.#context.keyBytesMax()) {
-      this.stop(who);
+    // redis-py ignores a refusal, and caches without messages. So only further prefixes can fail.
+    const growth = prefixBytesOf(options) - prefixBytesOf(before);
+    if (growth > 0 && this.#prefixes.bytes + growth > this.#context.keyBytesMax()) {
       return 'OOM this node has no memory for more prefixes';
     }
     if (before?.mode === 'broadcast') this.#prefixes.delete(who, before.prefixes);
