@@ -6,7 +6,7 @@
 /** The event of a failover. Clients can subscribe to it without a login. */
 export const switchMasterChannel = '+switch-master';
 
-/** The channels of `sentinelEvent` in `sentinel.c` of Valkey 9.1. */
+/** The events that the Sentinel of Valkey 9.1 can publish. */
 const eventChannels: ReadonlySet<string> = new Set([
   ...[switchMasterChannel, '+reboot', '+reset-master', '+monitor', '-monitor', '+set'],
   ...['+sdown', '-sdown', '+odown', '-odown', '+tilt', '-tilt', '+role-change', '-role-change'],

@@ -107,7 +107,7 @@ export class Tracking {
   #addClient(who: Subscriber, options: TrackingOptions): string | undefined {
     const { client } = who;
     const before = client.tracking?.options;
-    // redis-py ignores a refusal, and caches without messages. So only further prefixes can fail.
+    // After a refusal, redis-py keeps the connection and caches on it. So only further prefixes can fail.
     const growth = prefixBytesOf(options) - prefixBytesOf(before);
     if (growth > 0 && this.#prefixes.bytes + growth > this.#context.keyBytesMax()) {
       return 'OOM this node has no memory for more prefixes';
