@@ -226,6 +226,21 @@ describe('Cluster over gRPC', () => {
     expect(harness.moves).to.deep.equal([{ shard: 1, from: 'test-0', to: 'test-1' }]);
   });
 
+  it('makes a node the preferred leader if it already leads in the place of another one', async () => {
+    const topology = makeTopology(2, ['test-0']);
+    const shards = topology.shards.map((one) => ({
+      ...one,
+      assigned: one.shard === 0 ? ['test-0', 'test-1'] : ['test-1', 'test-0'],
+    }));
+    harness.setTopology({ ...topology, shards });
+    const { cluster } = harness;
+    for (const shard of [0, 1]) {
+      await callUnary(cluster, cluster.transferLeadership, { shard, to: 'test-0' });
+    }
+    expect(harness.handOvers).to.deep.equal([]);
+    expect(harness.moves).to.deep.equal([{ shard: 1, from: 'test-1', to: 'test-0' }]);
+  });
+
   it('reports no success if another node wins the leadership during a hand-over', async () => {
     harness.setTopology(makeTopology(4, ['test-0']));
     const { cluster } = harness;

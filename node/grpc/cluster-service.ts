@@ -107,7 +107,11 @@ async function transferLeadership(
     throw new CallError(operationError('INVALID', `there is no shard ${shard}`));
   }
   if (before?.leader !== identity.node) throw new CallError(notLeaderError(context, shard));
-  if (to === identity.node) return { epoch: BigInt(before.epoch) };
+  if (to === identity.node) {
+    // After a failover or a recovery, this node leads only until the preferred one returns.
+    keepLeader(context, { shard, to });
+    return { epoch: BigInt(before.epoch) };
+  }
   const leftMs = waitLimitOf(call, clock).deadlineMs - clock.monotonicMs();
   const forMs = Math.max(0, Math.min(handOverMsMax, leftMs));
   const done = Promise.withResolvers<number>();
