@@ -1,5 +1,6 @@
 /** Addresses as people write them: `host:port`. */
 import type { Address } from '@r-db/proto/generated/rdb/v1/common.ts';
+import { isValidPort } from '@r-db/proto/ports.ts';
 
 /** Default gRPC port of a node. */
 export const grpcPort = 7379;
@@ -16,10 +17,6 @@ export function parseAddress(text: string): Address | undefined {
   const port = Number(bracketed?.[2] ?? plain?.[2] ?? grpcPort);
   return host !== undefined && isValidPort(port) ? { host, port } : undefined;
 }
-
-/** Whether a client can connect to this TCP port. */
-export const isValidPort = (port: number): boolean =>
-  Number.isInteger(port) && port >= 1 && port <= 65_535;
 
 /** `host:port`, with brackets around an IPv6 address. */
 export function formatAddress({ host, port }: Address): string {

@@ -3,6 +3,7 @@
  * nodes (`RDB_EXTERNAL_ADDRESSES`): `203.0.113.7:6379`, perhaps followed by addresses of single nodes,
  * such as `,demo-0=203.0.113.8:6379`.
  */
+import { isValidPort } from './ports.ts';
 
 export interface ExternalAddress {
   /** DNS name or IP address. */
@@ -28,7 +29,7 @@ export function parseExternalAddresses(text: string): ExternalAddresses | undefi
     const [, node, address, name, digits] = entryPattern.exec(entry) ?? [];
     const host = address ?? name;
     const port = Number(digits);
-    if (host === undefined || !(port >= 1 && port <= 65_535)) return undefined;
+    if (host === undefined || !isValidPort(port)) return undefined;
     if (node !== undefined) nodes.set(node, { host, port });
     else if (cluster === undefined) cluster = { host, port };
     else return undefined;

@@ -8,6 +8,7 @@ import {
   inSyncIncarnationsMax,
   nodeNameCharactersMax,
 } from './limits.ts';
+import { isValidPort } from './ports.ts';
 
 export interface Fields {
   readonly annotations: Readonly<Record<string, string>>;
@@ -197,9 +198,7 @@ function addressOf(value: unknown): Address | undefined {
     typeof host === 'string' &&
     /^[A-Za-z0-9.:_-]{1,253}$/.test(host) &&
     typeof port === 'number' &&
-    Number.isInteger(port) &&
-    port >= 1 &&
-    port <= 65_535;
+    isValidPort(port);
   return valid ? { host, port } : undefined;
 }
 

@@ -1,7 +1,8 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
 import { setTimeout as wait } from 'node:timers/promises';
+import { isValidPort } from '@r-db/proto/ports.ts';
 import type { SlotRange } from '@r-db/proto/slots.ts';
-import { formatAddress, isValidPort } from '../addresses.ts';
+import { formatAddress } from '../addresses.ts';
 import { RdbError } from '../rdb-error.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
 import { type Reply, ReplyError } from '../redis/reply-parser.ts';
