@@ -1,6 +1,6 @@
 /**
  * If somebody gives up the move of a slot, its target keeps the keys that have arrived. Clients can't see them.
- * In the cluster, they would replace the real keys of the slot's owner, or mix with their elements.
+ * In r_db, they would replace the real keys of the slot's owner, or mix with their elements.
  */
 import { slotCount } from '@r-db/proto/limits.ts';
 import { keyToSlot, type SlotRange } from '@r-db/proto/slots.ts';

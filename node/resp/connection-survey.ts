@@ -61,8 +61,9 @@ export async function answerQuestion(
 }
 
 /**
- * After QUIT, a connection lingers until the client closes it, but it gets no more messages. A client of Sentinel
- * can take any message for the address of a new master, and send its password there. At the port `sentinel`, no client is logged in.
+ * After QUIT, a connection lingers until the client closes it, but it gets no more messages.
+ * A client of Sentinel can mistake any message for a new address, and send its password there.
+ * The check of the login also excludes all clients of the port `sentinel`.
  */
 function acceptsInvalidations({ quits, user, subscriptions }: Client): boolean {
   return (

@@ -132,6 +132,7 @@ export class PubSub {
     });
     const { keptMessages } = engine;
     keptMessages.countReceivers = (channel, isSharded) => {
+      // The counts of other nodes would include subscribers that get nothing.
       if (isSentinelEvent(channel, isSharded)) return 0;
       interest.matchSteps = 0;
       const receivers = interest.countReceivers(channel, isSharded);

@@ -94,7 +94,10 @@ export class Tracking {
     });
   }
 
-  /** Begins to track the keys of a client, or changes its options. Without memory for its prefixes, returns an error and changes nothing. */
+  /**
+   * Begins to track the keys of a client, or changes its options. Without memory for its prefixes,
+   * it returns an error and changes nothing.
+   */
   async start(who: Subscriber, options: TrackingOptions): Promise<string | undefined> {
     this.#starting++;
     if (!who.isDirect) await this.#others?.open();
