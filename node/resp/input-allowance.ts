@@ -1,6 +1,6 @@
 /**
  * Bounds the memory of the incomplete and waiting commands of a thread, on the heap and in buffers
- * of the arena. `HeldInput` chooses between them. When there is no room, this class disconnects the
+ * of the arena. `placeInput` chooses between them. When there is no room, this class disconnects the
  * slowest senders to make room for clients that make progress.
  *
  * An open transaction keeps its memory until more input arrives. So transactions get only a part of
