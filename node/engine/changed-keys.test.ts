@@ -44,6 +44,16 @@ describe('changed keys', () => {
     expect(readAll(reader)).to.deep.equal(['a', 'b']);
   });
 
+  it('of one thread do not wait for those of a busy one', () => {
+    const harness = makeHarness({ threads: 2 });
+    const other = attachEngine(harness.arena, 1);
+    const reader = new ChangedKeys(harness.arena);
+    reader.listen();
+    run({ ...harness, engine: other, connection: other.openConnection() }, ['SET', 'b', '1']);
+    for (let count = 0; count < 10; count++) run(harness, ['SET', 'a', '1']);
+    expect([...reader.read(2).keys, ...reader.read(2).keys]).to.include('b');
+  });
+
   it('of a replicated shard are reported after the commit, and of copies on request', () => {
     const leader = makeHarness({ shards: 1 });
     const follower = makeHarness({ shards: 1 });

@@ -43,6 +43,8 @@ export class ChangedKeys {
   readonly #leaderships = new Uint32Array(engineLimits.shardsMax);
   /** By shard: 1 if clients can read the copy of this node. */
   readonly #readable = new Uint8Array(engineLimits.shardsMax);
+  /** The next read begins with the keys of this thread, so that a busy one can't delay the keys of the others. */
+  #nextThread = 0;
   #listens = false;
   #listensToCopies = false;
 
@@ -58,6 +60,11 @@ export class ChangedKeys {
     this.#listens = true;
     Atomics.add(this.#words, committedListeners, 1);
     this.hasLostShard();
+    this.skipUnread();
+  }
+
+  /** Forgets the keys that have changed until now. */
+  skipUnread(): void {
     for (const [thread, position] of this.#positions.entries()) this.#skipAll(thread, position);
   }
 
@@ -106,12 +113,16 @@ export class ChangedKeys {
   read(keysMax: number): ChangedKeyList {
     const keys: string[] = [];
     let isIncomplete = false;
-    for (const [thread, position] of this.#positions.entries()) {
-      if (keys.length >= keysMax) break;
+    const rings = this.#positions.length;
+    let step = 0;
+    for (; step < rings && keys.length < keysMax; step++) {
+      const thread = (this.#nextThread + step) % rings;
+      const position = this.#positions[thread] as Position;
       if (this.#readRing(thread, position, keys, keysMax)) continue;
       this.#skipAll(thread, position);
       isIncomplete = true;
     }
+    this.#nextThread = (this.#nextThread + step) % rings;
     return { keys, isIncomplete };
   }
 

@@ -117,6 +117,8 @@ export const serverLimits = {
   trackedArgumentsMax: 1024,
   /** The length of these keys together. An open transaction keeps their names on the heap. */
   trackedNamesBytesMax: 256 * kibibyte,
+  /** Memory of cached names above their bound, until the thread forgets the oldest. Further reads count as too large to track. */
+  trackedExcessBytesMax: 512 * kibibyte,
   /** The part of the memory for cached names that all open transactions can use. Larger: they displace more keys. */
   trackedQueuedShare: 1 / 2,
   /**
@@ -130,6 +132,8 @@ export const serverLimits = {
   unsentChangesMax: 1000,
   /** Changed keys that are compared with the cached ones in one slice: about 0.2 ms. */
   changedKeysSlice: 512,
+  /** How far a thread can be behind the changed keys. Then it skips them, and its clients drop their whole caches. */
+  changesLateMs: 1000,
   /** gRPC connections. Smaller: fewer clients can connect. */
   grpcConnectionShare: 1 / 64,
   /** The memory for this number of them is enough for any node. The limit for RESP must not lock out `rdb` and backups. */

@@ -49,7 +49,7 @@ export function makeServices(
     turn,
     time,
     pubsub,
-    tracking: new Tracking({ engine, time, ask, keyBytesMax }),
+    tracking: new Tracking({ engine, time, clock, ask, keyBytesMax }),
     notifications: new KeyspaceNotifications({
       ...{ engine, pubsub, time, setting: start.settings.notifyKeyspaceEvents },
     }),

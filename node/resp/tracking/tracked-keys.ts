@@ -13,8 +13,9 @@ export class TrackedKeys {
     this.#bytesMax = bytesMax;
   }
 
-  get isFull(): boolean {
-    return this.#readers.size > 0 && this.#bytes > this.#bytesMax();
+  /** The memory above the bound. */
+  get excessBytes(): number {
+    return Math.max(0, Math.min(this.#bytes, this.#bytes - this.#bytesMax()));
   }
 
   add(key: string, reader: number): void {
@@ -41,9 +42,17 @@ export class TrackedKeys {
     return readers;
   }
 
-  /** The key that was read first. */
-  get oldest(): string | undefined {
-    return this.#readers.keys().next().value;
+  /**
+   * Yields the oldest keys until the present excess is gone. The caller must `take` each. One iterator serves all,
+   * because a new one would pass all deleted entries again.
+   */
+  *listExcess(): Generator<string> {
+    let leftBytes = this.excessBytes;
+    for (const [key, readers] of this.#readers) {
+      if (leftBytes <= 0 || this.excessBytes === 0) return;
+      leftBytes -= entryBytes * readers.size + key.length;
+      yield key;
+    }
   }
 
   clear(): void {

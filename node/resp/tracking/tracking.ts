@@ -6,12 +6,14 @@
  * - The engine reports the keys of all writes, expiries and evictions while anybody listens.
  * - A message follows the replies to all commands that the client has sent. So an older value never comes after it.
  *
- * If the thread can't know which keys have changed, the clients must drop all. So a cache is never wrong for long.
+ * If the thread can't know which keys have changed, or is far behind them, the clients must drop all.
+ * No step waits for work that clients add meanwhile. So a cache is never wrong for long.
  */
 import type { User } from '../../access/user.ts';
 import { ChangedKeys } from '../../engine/changed-keys.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
+import type { Clock } from '../../runtime/clock.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { RequestRouter } from '../any/request-router.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
@@ -31,6 +33,7 @@ import { TrackedPrefixes } from './tracked-prefixes.ts';
 export interface TrackingContext extends Pick<Services, 'ask'> {
   readonly engine: Engine;
   readonly time: ClientTime;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Returns how much memory the names of cached keys can use. It can fall. */
   keyBytesMax(): number;
 }
@@ -51,7 +54,7 @@ export class Tracking {
   /** By ID. */
   readonly #clients = new Map<number, Subscriber>();
   readonly #keys: TrackedKeys;
-  /** Clients that have read many keys at once. They drop all at the next change of any key. */
+  /** Clients that have read keys whose names the thread doesn't remember. They drop all at the next change of any key. */
   readonly #manyKeys = new Set<Subscriber>();
   readonly #prefixes = new TrackedPrefixes();
   readonly #changed: ChangedKeys;
@@ -157,12 +160,13 @@ export class Tracking {
 
   /** The client can cache these keys after its next command. Call it before the command runs. */
   rememberReads(who: Subscriber, keys: ReadKeys): void {
-    if (keys === 'many') {
+    // Clients can read new names faster than the thread forgets old ones.
+    if (keys === 'many' || this.#keys.excessBytes > serverLimits.trackedExcessBytesMax) {
       this.#manyKeys.add(who);
       return;
     }
     for (const key of keys) this.#keys.add(key, who.client.id);
-    if (!this.#keys.isFull || this.#isCheckRequested) return;
+    if (this.#keys.excessBytes === 0 || this.#isCheckRequested) return;
     this.#isCheckRequested = true;
     // Not now: a message must not come before the reply.
     setImmediate(() => {
@@ -227,25 +231,46 @@ export class Tracking {
 
   /** Works in slices, because there can be many changes and many clients. */
   async #sendChanges(): Promise<void> {
-    const { time } = this.#context;
-    if (this.#changed.hasLostShard()) this.#dropAll();
-    this.#others?.findNodes();
+    const { clock } = this.#context;
+    const { changedKeysSlice, changesLateMs } = serverLimits;
+    // All unread changes are younger than this time.
+    let caughtUpMs = clock.monotonicMs();
     for (;;) {
-      const { keys, isIncomplete } = this.#changed.read(serverLimits.changedKeysSlice);
+      if (this.#changed.hasLostShard()) this.#dropAll();
+      this.#others?.findNodes();
+      const readMs = clock.monotonicMs();
+      const { keys, isIncomplete } = this.#changed.read(changedKeysSlice);
       if (isIncomplete) this.#dropAll();
-      const reported = this.#reported;
-      this.#reported = [];
-      for (const key of [...keys, ...reported]) {
-        const cost = this.#addChange(key) + this.#prefixes.costOfSearch;
-        if (time.isOverAfter(cost)) await time.nextTurn();
-      }
-      while (this.#keys.isFull) {
-        // Without memory for its name, the key counts as changed.
-        this.#invalidateKey(this.#keys.oldest ?? '');
-        if (time.isOverAfter(costOfPush)) await time.nextTurn();
-      }
+      const changes = [...keys, ...this.#reported.splice(0)];
+      if (!(await this.#addChanges(changes, caughtUpMs + changesLateMs))) {
+        this.#changed.skipUnread();
+        this.#reported = [];
+        this.#dropAll();
+        caughtUpMs = clock.monotonicMs();
+      } else if (keys.length < changedKeysSlice) caughtUpMs = readMs;
       await this.#sendAll();
       if (keys.length === 0 && !isIncomplete && this.#reported.length === 0) return;
+    }
+  }
+
+  /** Finds the clients that must drop these keys. Returns false if it has given up at `deadlineMs` (monotonic). */
+  async #addChanges(keys: readonly string[], deadlineMs: number): Promise<boolean> {
+    const { time, clock } = this.#context;
+    for (const cost of this.#listSteps(keys)) {
+      if (!time.isOverAfter(cost)) continue;
+      await time.nextTurn();
+      if (clock.monotonicMs() > deadlineMs) return false;
+    }
+    return true;
+  }
+
+  /** Handles one key in each step, and yields its cost, expressed in bytes of commands. */
+  *#listSteps(changed: readonly string[]): Generator<number> {
+    for (const key of changed) yield this.#addChange(key) + this.#prefixes.costOfSearch;
+    for (const key of this.#keys.listExcess()) {
+      // Without memory for its name, the key counts as changed.
+      this.#invalidateKey(key);
+      yield costOfPush;
     }
   }
 
@@ -289,16 +314,16 @@ export class Tracking {
 
   async #sendAll(): Promise<void> {
     const { time } = this.#context;
-    let writes = 0;
-    for (const who of this.#unsent.keys()) {
+    const sent: Promise<void>[] = [];
+    for (const who of [...this.#unsent.keys()]) {
       // The names of one client can have megabytes.
-      if (time.isOver || writes >= serverLimits.pushWritesMax) {
-        await time.nextTurn();
-        writes = 0;
+      if (time.isOver || sent.length >= serverLimits.pushWritesMax) {
+        await Promise.all([...sent.splice(0), time.nextTurn()]);
       }
-      writes++;
-      await this.sendTo(who);
+      // A redirected message waits for all threads, so those of a slice wait together.
+      sent.push(this.sendTo(who));
     }
+    await Promise.all(sent);
   }
 
   /** Sends the changes that a client doesn't know yet. They must not come before a reply with an older value. */

@@ -138,7 +138,13 @@ export async function serveResp(options: ServeOptions = {}): Promise<Served> {
       startedMs: Date.now(),
       settings: () => settings,
       ask,
-      tracking: new Tracking({ engine: own, time, ask, keyBytesMax: () => pubsub.freeBytes }),
+      tracking: new Tracking({
+        engine: own,
+        time,
+        clock,
+        ask,
+        keyBytesMax: () => pubsub.freeBytes,
+      }),
       notifications: new KeyspaceNotifications({
         ...{ engine: own, pubsub, time, setting: settings.notifyKeyspaceEvents },
       }),

@@ -1,0 +1,142 @@
+import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { makeHarness, run } from '../../engine/testing/engine-harness.ts';
+import type { ClientTime } from '../../runtime/client-time.ts';
+import { serverLimits } from '../../runtime/limits.ts';
+import type { Subscriber } from '../pubsub/subscriptions.ts';
+import type { TrackingOptions } from './client-tracking.ts';
+import { Tracking } from './tracking.ts';
+
+/** A thread whose turns take `turnMs`, and have time for `stepsOfTurn` keys or clients. */
+function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {}) {
+  const harness = makeHarness();
+  const clients: Subscriber[] = [];
+  const state = { turns: 0, steps: 0, onTurn: (): void => {} };
+  const endTurn = async (): Promise<void> => {
+    await nextTurn();
+    state.turns++;
+    state.steps = 0;
+    state.onTurn();
+  };
+  const time = {
+    nextTurn: endTurn,
+    isOverAfter: () => ++state.steps > stepsOfTurn,
+    get isOver() {
+      return ++state.steps > stepsOfTurn;
+    },
+  };
+  const tracking = new Tracking({
+    engine: harness.engine,
+    time: time as unknown as ClientTime,
+    clock: { monotonicMs: () => state.turns * turnMs },
+    ask: () => nextTurn([]),
+    keyBytesMax: () => keyBytesMax,
+  });
+  return {
+    state,
+    tracking,
+    write: (key: string) => run(harness, ['SET', key, '1']),
+    async addClient(options: Partial<TrackingOptions> = {}) {
+      const messages: string[] = [];
+      const user = { name: 'default', mayAccess: () => true };
+      const client = { id: clients.length + 1, protocol: 3, user, updateGuard: () => {} };
+      const push = (frame: readonly Buffer[]) => messages.push(frame.join(''));
+      const who = { isDirect: true, client, push } as unknown as Subscriber;
+      clients.push(who);
+      const defaults = { mode: 'reads', prefixes: [], skipsOwnWrites: false, redirect: 0 } as const;
+      expect(await tracking.start(who, { ...defaults, ...options })).to.equal(undefined);
+      return { who, messages };
+    },
+    /** Returns the first message, or `nothing` if `turnsMax` more turns pass without one. */
+    async awaitMessage(messages: readonly string[], turnsMax: number) {
+      // The timer of the tracking is older, so it fires first.
+      await wait(serverLimits.changedKeysMs + 1);
+      for (let turn = 0; turn < turnsMax && messages.length === 0; turn++) await nextTurn();
+      return messages[0] ?? 'nothing';
+    },
+    [Symbol.dispose]() {
+      state.onTurn = () => {};
+      for (const who of clients) tracking.stop(who);
+    },
+  };
+}
+
+const dropAll = '>2\r\n$10\r\ninvalidate\r\n_\r\n';
+const victimOptions = { mode: 'broadcast', prefixes: ['victim'] } as const;
+
+let namesMade = 0;
+const makeNames = (count: number): string[] =>
+  Array.from({ length: count }, () => `name-${namesMade++}`);
+
+describe('the invalidations of a client', () => {
+  it('arrive while another client reads new names faster than the thread forgets them', async () => {
+    using thread = makeThread({ keyBytesMax: 10_000 });
+    const victim = await thread.addClient(victimOptions);
+    const { who } = await thread.addClient();
+    thread.state.onTurn = () => thread.tracking.rememberReads(who, makeNames(200));
+    thread.state.onTurn();
+    await nextTurn();
+    thread.write('victim');
+    expect(await thread.awaitMessage(victim.messages, 200)).to.include('victim');
+  });
+
+  it('arrive while other clients write their cached keys in each turn', async () => {
+    using thread = makeThread({ stepsOfTurn: 2 });
+    const victim = await thread.addClient(victimOptions);
+    const others: Subscriber[] = [];
+    while (others.length < 10) others.push((await thread.addClient()).who);
+    thread.state.onTurn = () => {
+      for (const who of others) thread.tracking.expectWrites(who, 'many');
+    };
+    thread.state.onTurn();
+    await wait(serverLimits.changedKeysMs + 1);
+    thread.write('victim');
+    expect(await thread.awaitMessage(victim.messages, 200)).to.include('victim');
+  });
+
+  it('do not wait for each redirected message of other clients in turn', async () => {
+    using thread = makeThread({ stepsOfTurn: 10_000, keyBytesMax: 2 ** 24 });
+    for (let count = 0; count < 3000; count++) {
+      await thread.addClient({ ...victimOptions, redirect: 99_999 });
+    }
+    const victim = await thread.addClient(victimOptions);
+    thread.write('victim');
+    expect(await thread.awaitMessage(victim.messages, 100)).to.include('victim');
+  });
+
+  it('become a null when the thread is far behind the changes', async () => {
+    using thread = makeThread({ stepsOfTurn: 1, turnMs: 100 });
+    const victim = await thread.addClient(victimOptions);
+    for (const name of [...makeNames(5000), 'victim']) thread.write(name);
+    expect(await thread.awaitMessage(victim.messages, 50)).to.equal(dropAll);
+    thread.write('victim-2');
+    victim.messages.length = 0;
+    expect(await thread.awaitMessage(victim.messages, 50)).to.include('victim-2');
+  });
+
+  it('keep their names under steady writes that the thread can follow', async () => {
+    using thread = makeThread({ stepsOfTurn: 5, turnMs: 100 });
+    const victim = await thread.addClient(victimOptions);
+    thread.state.onTurn = () => {
+      for (const name of makeNames(6)) thread.write(name);
+      if (thread.state.turns < 50) return;
+      thread.write('victim');
+      thread.state.onTurn = () => {};
+    };
+    thread.state.onTurn();
+    expect(await thread.awaitMessage(victim.messages, 200)).to.include('victim');
+  });
+
+  it('become a null for a client that reads far more names than have memory', async () => {
+    using thread = makeThread({ keyBytesMax: 10_000 });
+    const { who, messages } = await thread.addClient();
+    // So many names would use 25 MB before the thread forgets the first.
+    for (let count = 0; count < 100; count++) thread.tracking.rememberReads(who, makeNames(1000));
+    await thread.awaitMessage(messages, 2000);
+    expect(thread.state.turns).to.be.below(100);
+    messages.length = 0;
+    thread.write(`name-${namesMade - 1}`);
+    expect(await thread.awaitMessage(messages, 10)).to.equal(dropAll);
+  });
+});
