@@ -139,4 +139,27 @@ describe('the invalidations of a client', () => {
     thread.write(`name-${namesMade - 1}`);
     expect(await thread.awaitMessage(messages, 10)).to.equal(dropAll);
   });
+
+  it('keep no long lists for clients that miss replies, and so remain names for others', async () => {
+    using thread = makeThread({ keyBytesMax: 1000 });
+    const victim = await thread.addClient(victimOptions);
+    const stalled = [];
+    while (stalled.length < 100) {
+      const client = await thread.addClient();
+      stalled.push(client);
+      Object.assign(client.who, { hasMissingReplies: true });
+      const names = makeNames(20).map((name) => name.padEnd(10_000));
+      thread.tracking.rememberReads(client.who, names);
+      await thread.awaitMessage([], 3);
+    }
+    thread.write('victim');
+    expect(await thread.awaitMessage(victim.messages, 50)).to.include('victim');
+    for (const { who } of stalled) {
+      Object.assign(who, { hasMissingReplies: false });
+      await thread.tracking.sendTo(who);
+    }
+    const sent = stalled.map(({ messages }) => messages.join(''));
+    expect(sent).not.to.include('');
+    expect(sent.join('').length).to.be.below(8 * 2 ** 20);
+  });
 });

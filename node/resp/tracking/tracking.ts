@@ -29,6 +29,7 @@ import { brokenRedirectFrame, type Invalidations, invalidationFrame } from './in
 import { OtherNodes } from './other-nodes.ts';
 import { TrackedKeys } from './tracked-keys.ts';
 import { TrackedPrefixes } from './tracked-prefixes.ts';
+import { UnsentChanges } from './unsent-changes.ts';
 
 export interface TrackingContext extends Pick<Services, 'ask'> {
   readonly engine: Engine;
@@ -42,9 +43,6 @@ export interface TrackingContext extends Pick<Services, 'ask'> {
 const costOfPush = 512;
 /** The same for a change that one client must get. */
 const costOfChange = 16;
-
-/** The keys that a client must drop, and whether each has changed several times. `all`: any key can have changed. */
-type Changes = Map<string, boolean> | 'all';
 
 const prefixBytesOf = (options: TrackingOptions | undefined): number =>
   options?.mode === 'broadcast' ? TrackedPrefixes.costOf(options.prefixes) : 0;
@@ -64,8 +62,7 @@ export class Tracking {
   #others: OtherNodes | undefined;
   /** Changes that other nodes have reported since the last check. */
   #reported: string[] = [];
-  /** The changes that clients don't know yet. */
-  readonly #unsent = new Map<Subscriber, Changes>();
+  readonly #unsent = new UnsentChanges<Subscriber>();
   #timer: NodeJS.Timeout | undefined;
   /** Clients that wait for the first answers of the other nodes. */
   #starting = 0;
@@ -143,7 +140,7 @@ export class Tracking {
     if (options?.mode === 'broadcast') this.#prefixes.delete(who, options.prefixes);
     who.client.tracking = undefined;
     who.client.updateGuard();
-    this.#unsent.delete(who);
+    this.#unsent.takeChanges(who);
     this.#manyKeys.delete(who);
     this.#closeIfUnused();
   }
@@ -181,10 +178,10 @@ export class Tracking {
    */
   expectWrites(who: Subscriber, keys: ReadKeys): void {
     if (keys === 'many' || this.#manyKeys.has(who)) {
-      this.#unsent.set(who, 'all');
+      this.#unsent.addAllKeys(who);
       return;
     }
-    for (const key of keys) if (this.#keys.has(key, who.client.id)) this.#addFor(who, key);
+    for (const key of keys) if (this.#keys.has(key, who.client.id)) this.#unsent.addKey(who, key);
   }
 
   /**
@@ -201,14 +198,14 @@ export class Tracking {
     if (who === undefined) return;
     const keys = listReadKeys(command);
     if (keys === 'many') {
-      this.#unsent.set(who, 'all');
+      this.#unsent.addAllKeys(who);
       return;
     }
     for (const key of keys) {
       const isAffected = tracking.remembersReads
         ? !this.#keys.has(key, id)
         : this.#prefixes.covers(who, key);
-      if (isAffected) this.#addFor(who, key);
+      if (isAffected) this.#unsent.addKey(who, key);
     }
   }
 
@@ -277,13 +274,13 @@ export class Tracking {
   #invalidateKey(key: string): void {
     for (const id of this.#keys.take(key)) {
       const who = this.#clients.get(id);
-      if (who !== undefined) this.#addFor(who, key);
+      if (who !== undefined) this.#unsent.addKey(who, key);
     }
   }
 
   /** Returns the cost of its work, expressed in bytes of commands. */
   #addChange(key: string): number {
-    for (const who of this.#manyKeys) this.#unsent.set(who, 'all');
+    for (const who of this.#manyKeys) this.#unsent.addAllKeys(who);
     this.#manyKeys.clear();
     this.#invalidateKey(key);
     // Thousands of clients can have the same user, and a key can be long.
@@ -292,30 +289,21 @@ export class Tracking {
     for (const who of this.#prefixes.find(key)) {
       const { user } = who.client;
       if (!permitted.has(user)) permitted.set(user, user.mayAccess(Buffer.from(key, 'latin1')));
-      if (permitted.get(user) === true) this.#addFor(who, key);
+      if (permitted.get(user) === true) this.#unsent.addKey(who, key);
       clients++;
     }
     return clients * costOfChange + permitted.size * key.length;
   }
 
-  #addFor(who: Subscriber, key: string): void {
-    const changes = this.#unsent.get(who);
-    if (key.length > serverLimits.hashedNameBytesMax) this.#unsent.set(who, 'all');
-    else if (changes === undefined) this.#unsent.set(who, new Map([[key, false]]));
-    else if (changes === 'all') return;
-    else if (changes.size < serverLimits.unsentChangesMax) changes.set(key, changes.has(key));
-    else this.#unsent.set(who, 'all');
-  }
-
   #dropAll(): void {
     this.#keys.clear();
-    for (const who of this.#clients.values()) this.#unsent.set(who, 'all');
+    for (const who of this.#clients.values()) this.#unsent.addAllKeys(who);
   }
 
   async #sendAll(): Promise<void> {
     const { time } = this.#context;
     const sent: Promise<void>[] = [];
-    for (const who of [...this.#unsent.keys()]) {
+    for (const who of this.#unsent.listClients()) {
       // The names of one client can have megabytes.
       if (time.isOver || sent.length >= serverLimits.pushWritesMax) {
         await Promise.all([...sent.splice(0), time.nextTurn()]);
@@ -328,9 +316,12 @@ export class Tracking {
 
   /** Sends the changes that a client doesn't know yet. They must not come before a reply with an older value. */
   async sendTo(who: Subscriber): Promise<void> {
-    const changes = this.#unsent.get(who);
-    if (changes === undefined || who.hasMissingReplies) return;
-    this.#unsent.delete(who);
+    if (!this.#unsent.has(who)) return;
+    if (who.hasMissingReplies) {
+      if (this.#unsent.isShort) this.#unsent.addAllKeys(who);
+      return;
+    }
+    const changes = this.#unsent.takeChanges(who) ?? 'all';
     const isBroadcast = who.client.tracking?.options.mode === 'broadcast';
     await this.#send(who, changes === 'all' ? undefined : listMessages(changes, isBroadcast));
   }

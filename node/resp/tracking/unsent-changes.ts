@@ -1,0 +1,70 @@
+/**
+ * The changed keys that the clients of a thread don't know yet. A client that doesn't read its replies can keep them for
+ * long. So their memory is bounded, and a client must drop its whole cache if a name has no room.
+ */
+import { serverLimits } from '../../runtime/limits.ts';
+
+/** The keys that a client must drop, and whether each has changed several times. `all`: any key can have changed. */
+type Changes = ReadonlyMap<string, boolean> | 'all';
+
+interface Names {
+  readonly keys: Map<string, boolean>;
+  bytes: number;
+}
+
+/** Memory of an entry in addition to the name. */
+const entryBytes = 64;
+
+export class UnsentChanges<Client> {
+  readonly #clients = new Map<Client, Names | 'all'>();
+  #bytes = 0;
+
+  /** Whether so much memory is in use that clients which can't get their names now should give them up. */
+  get isShort(): boolean {
+    return this.#bytes > serverLimits.unsentChangesBytesMax / 2;
+  }
+
+  has(client: Client): boolean {
+    return this.#clients.has(client);
+  }
+
+  /** Returns the clients that have changes now. */
+  listClients(): Client[] {
+    return [...this.#clients.keys()];
+  }
+
+  addKey(client: Client, key: string): void {
+    const { hashedNameBytesMax, unsentChangesMax, unsentChangesBytesMax } = serverLimits;
+    const names = this.#clients.get(client) ?? { keys: new Map<string, boolean>(), bytes: 0 };
+    if (names === 'all') return;
+    const bytes = entryBytes + key.length;
+    const hasRoom =
+      key.length <= hashedNameBytesMax &&
+      names.keys.size < unsentChangesMax &&
+      this.#bytes + bytes <= unsentChangesBytesMax;
+    if (!hasRoom) {
+      this.addAllKeys(client);
+      return;
+    }
+    const isRepeated = names.keys.has(key);
+    names.keys.set(key, isRepeated);
+    if (isRepeated) return;
+    names.bytes += bytes;
+    this.#bytes += bytes;
+    this.#clients.set(client, names);
+  }
+
+  addAllKeys(client: Client): void {
+    this.takeChanges(client);
+    this.#clients.set(client, 'all');
+  }
+
+  /** Forgets the changes of a client, and returns them. */
+  takeChanges(client: Client): Changes | undefined {
+    const names = this.#clients.get(client);
+    this.#clients.delete(client);
+    if (typeof names !== 'object') return names;
+    this.#bytes -= names.bytes;
+    return names.keys;
+  }
+}
