@@ -41,6 +41,11 @@ interface MasterList {
 
 type ConnectOptions = Pick<FollowOptions, 'timeoutMs' | 'signal'>;
 
+interface CheckOptions extends ConnectOptions {
+  /** The last advice in errors. Only an import that has begun leaves keys in the cluster. */
+  readonly retry: string;
+}
+
 /**
  * Resolves when the cluster has taken over from all servers. Hosted services that accept no replicas are
  * copied without later changes. Rejects with RdbError; then the source accepts writes again, unless the error names it.
@@ -72,7 +77,7 @@ export async function importMasters(
   // The last writes before the pause can have made a key too long.
   if (cutOver.hasPaused && report.needsAcceptance) failure.abort(missingDataError());
   if (!signal.aborted) {
-    await requireSameOwners(masters, options)
+    await requireSameOwners(masters, { ...options, retry: 'import again with --flush' })
       .then(options.checkCluster)
       .catch((error: unknown) => failure.abort(error));
   }
@@ -105,10 +110,7 @@ const missingDataError = (): RdbError =>
  * A key that moves away looks like a deleted key, and the import might not follow its new master. Each
  * master is asked, because the others learn of a move later.
  */
-async function requireSameOwners(
-  masters: readonly Master[],
-  options: ConnectOptions,
-): Promise<void> {
+async function requireSameOwners(masters: readonly Master[], options: CheckOptions): Promise<void> {
   for (const master of masters) {
     if (master.slotOwners === undefined) continue;
     if ((await readSlotOwners(master, options)) === master.slotOwners) continue;
@@ -120,12 +122,9 @@ async function requireSameOwners(
 }
 
 /** Returns the owners of all slots, as this master of a Redis Cluster knows them. Rejects if another server answers. */
-async function readSlotOwners(
-  master: Master,
-  options: ConnectOptions,
-): Promise<string | undefined> {
+async function readSlotOwners(master: Master, options: CheckOptions): Promise<string | undefined> {
   const { masters, isCluster, senderId = master.id } = await listMasters(master, options);
-  if (!isCluster || senderId !== master.id) throw wrongAddressError(master);
+  if (!isCluster || senderId !== master.id) throw wrongAddressError(master, options);
   return masters[0]?.slotOwners;
 }
 
@@ -156,13 +155,14 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
  */
 export async function findMasters(
   address: RedisAddress,
-  options: ConnectOptions,
+  { timeoutMs, signal }: ConnectOptions,
 ): Promise<readonly Master[]> {
+  const options = { timeoutMs, signal, retry: 'import again' };
   const { masters, isCluster } = await listMasters(address, options);
   if (!isCluster) return masters;
   const addresses = new Set<string>();
   for (const master of masters) {
-    if (addresses.has(formatAddress(master))) throw wrongAddressError(master);
+    if (addresses.has(formatAddress(master))) throw wrongAddressError(master, options);
     addresses.add(formatAddress(master));
   }
   // Otherwise the import would copy and pause a foreign server before it notices that.
@@ -170,13 +170,13 @@ export async function findMasters(
   return masters;
 }
 
-const wrongAddressError = (master: RedisAddress): RdbError =>
+const wrongAddressError = (master: RedisAddress, { retry }: CheckOptions): RdbError =>
   new RdbError(
     'INVALID',
-    `${formatAddress(master)} doesn't lead to exactly one master of the source, so keys can be missing: let each master announce its own address (cluster-preferred-endpoint-type), and import again with --flush`,
+    `${formatAddress(master)} doesn't lead to exactly one master of the source, so keys can be missing: let each master announce its own address (cluster-preferred-endpoint-type), and ${retry}`,
   );
 
-async function listMasters(address: RedisAddress, options: ConnectOptions): Promise<MasterList> {
+async function listMasters(address: RedisAddress, options: CheckOptions): Promise<MasterList> {
   await using source = await connectSource(address, options);
   source.silenceMsMax = cutOverSilenceMs;
   const information = await ask(source, 'INFO', 'cluster').catch((error: unknown) => {
@@ -193,10 +193,10 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
   if (moving !== undefined) {
     throw new RdbError(
       'INVALID',
-      `${source.name} is moving the slot ${moving}, so keys can be missing: finish the move, and import again with --flush`,
+      `${source.name} is moving the slot ${moving}, so keys can be missing: finish the move, and ${options.retry}`,
     );
   }
-  await requireServedSlots(source);
+  await requireServedSlots(source, options);
   const ranges = requireList(await ask(source, 'CLUSTER', 'SLOTS'), 'CLUSTER SLOTS');
   if (ranges.length === 0) {
     throw new RdbError(
@@ -233,13 +233,13 @@ async function listMasters(address: RedisAddress, options: ConnectOptions): Prom
 }
 
 /** CLUSTER SLOTS also lists slots that nobody serves, and a scan would silently miss their keys. */
-async function requireServedSlots(source: RedisConnection): Promise<void> {
+async function requireServedSlots(source: RedisConnection, { retry }: CheckOptions): Promise<void> {
   const state = String(await ask(source, 'CLUSTER', 'INFO'));
   const [, failed] = /^cluster_slots_fail:([1-9]\d*)/m.exec(state) ?? [];
   if (failed === undefined) return;
   throw new RdbError(
     'INVALID',
-    `${source.name} has ${failed} slots without a working master, so keys can be missing: repair it, and import again with --flush`,
+    `${source.name} has ${failed} slots without a working master, so keys can be missing: repair it, and ${retry}`,
   );
 }
 

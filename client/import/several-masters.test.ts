@@ -289,7 +289,7 @@ describe('an import of several masters', function () {
       const failure = await importMasters(masters, {
         ...{ ...options, writer, cutOver: Promise.resolve() },
       }).catch((error: Error) => error);
-      expect(String(failure)).to.contain(message);
+      expect(String(failure)).to.contain(message).and.to.contain('import again with --flush');
       expect(source.received.at(-1)).to.equal('CLIENT UNPAUSE');
     });
   }
