@@ -43,4 +43,12 @@ describe('the check of a Redis Cluster before an import', () => {
         .and.to.match(/import again$/);
     });
   }
+
+  it('refuses masters that name different owners of a slot', async () => {
+    expect(await findError(() => undefined)).to.equal(undefined);
+    const error = await findError((asked, slots) =>
+      asked === 'CLUSTER SLOTS' ? slots(98) : undefined,
+    );
+    expect(error).to.contain('have moved to another master').and.to.not.contain('--flush');
+  });
 });

@@ -116,7 +116,7 @@ async function requireSameOwners(masters: readonly Master[], options: CheckOptio
     if ((await readSlotOwners(master, options)) === master.slotOwners) continue;
     throw new RdbError(
       'INVALID',
-      'slots of the source have moved to another master, so keys can be missing: import again with --flush, while nobody moves slots',
+      `slots of the source have moved to another master, so keys can be missing: ${options.retry}, while nobody moves slots`,
     );
   }
 }
@@ -165,8 +165,8 @@ export async function findMasters(
     if (addresses.has(formatAddress(master))) throw wrongAddressError(master, options);
     addresses.add(formatAddress(master));
   }
-  // Otherwise the import would copy and pause a foreign server before it notices that.
-  for (const master of masters) await readSlotOwners(master, options);
+  // Otherwise the import would only notice a foreign server or an outdated list during the pause.
+  await requireSameOwners(masters, options);
   return masters;
 }
 
