@@ -51,4 +51,42 @@ describe('the check of a Redis Cluster before an import', () => {
     );
     expect(error).to.contain('have moved to another master').and.to.not.contain('--flush');
   });
+
+  for (const database of [0, 2]) {
+    it(`finds keys in a slot of another master in database ${database}`, async () => {
+      const withKeysIn = (slot: number): Answer => {
+        let selected = 'SELECT 0';
+        return (asked) => {
+          if (asked.startsWith('SELECT')) selected = asked;
+          if (asked === 'INFO keyspace') return bulk('db0:keys=5\r\ndb2:keys=5\r\n');
+          if (!asked.startsWith('CLUSTER COUNTKEYSINSLOT')) return undefined;
+          return selected === `SELECT ${database}` && asked.endsWith(` ${slot}`)
+            ? ':3\r\n'
+            : ':0\r\n';
+        };
+      };
+      expect(await findError(withKeysIn(100))).to.equal(undefined);
+      expect(await findError(withKeysIn(99)))
+        .to.contain(`has keys of database ${database} in the slot 99 of another master`)
+        .and.to.match(/import again$/);
+    });
+  }
+
+  it('counts no keys if the source is r_db', async () => {
+    const answers: Readonly<Record<string, string>> = {
+      'INFO r_db': bulk('rdb_version:0.1.0'),
+      'CLUSTER COUNTKEYSINSLOT 7': ':1\r\n',
+    };
+    expect(await findError((asked) => answers[asked])).to.equal(undefined);
+  });
+
+  it('asks a master only once if it refuses to count keys', async () => {
+    let refusals = 0;
+    const error = await findError((asked) => {
+      if (!asked.startsWith('CLUSTER COUNTKEYSINSLOT')) return undefined;
+      refusals++;
+      return '-NOPERM no\r\n';
+    });
+    expect({ error, refusals }).to.deep.equal({ error: undefined, refusals: 1 });
+  });
 });

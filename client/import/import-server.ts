@@ -9,7 +9,7 @@ import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource, SourceError } from './connect-source.ts';
 import { CutOver, PausedSourceError } from './cut-over.ts';
 import { type FollowOptions, followServer } from './follow-server.ts';
-import { createSlotCheck } from './foreign-slots.ts';
+import { createSlotCheck, requireEmptySlots } from './foreign-slots.ts';
 import { cutOverPollMs, cutOverSilenceMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
@@ -68,8 +68,10 @@ export async function importMasters(
   });
   await Promise.all(
     masters.map((master) => {
-      const foreignSlots = masters.flatMap((one) => (one === master ? [] : (one.slots ?? [])));
-      const requireOwnKey = createSlotCheck(formatAddress(master), foreignSlots);
+      const requireOwnKey = createSlotCheck(
+        formatAddress(master),
+        listForeignSlots(master, masters),
+      );
       const following = { ...options, cutOver, signal, hasOtherMasters, requireOwnKey };
       return importMaster(master, following).catch((error: unknown) => failure.abort(error));
     }),
@@ -93,6 +95,9 @@ export async function importMasters(
     `writes can still be paused at ${paused.join(', ')}: send CLIENT UNPAUSE there. The import has failed: ${signal.reason?.message}`,
   );
 }
+
+const listForeignSlots = (master: Master, all: readonly Master[]): readonly SlotRange[] =>
+  all.flatMap((one) => (one === master ? [] : (one.slots ?? [])));
 
 const brokenPauseError = (masters: readonly string[]): RdbError =>
   new RdbError(
@@ -151,7 +156,8 @@ async function importMaster(master: RedisAddress, options: FollowOptions): Promi
 
 /**
  * Returns all masters of the Redis Cluster to which the server belongs, or only this server. Rejects with
- * RdbError if that is a replica, if a slot is moving, if slots have failed, or if a master announces a wrong address.
+ * RdbError if that is a replica, if a slot is moving, or if slots have failed. It also rejects if a master
+ * announces a wrong address, or has keys of another one.
  */
 export async function findMasters(
   address: RedisAddress,
@@ -167,6 +173,11 @@ export async function findMasters(
   }
   // Otherwise the import would only notice a foreign server or an outdated list during the pause.
   await requireSameOwners(masters, options);
+  for (const master of masters) {
+    await using source = await connectSource(master, options);
+    source.silenceMsMax = cutOverSilenceMs;
+    await requireEmptySlots(source, listForeignSlots(master, masters));
+  }
   return masters;
 }
 
