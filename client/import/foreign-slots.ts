@@ -54,9 +54,10 @@ export function createSlotCheck(name: string, foreignSlots: readonly SlotRange[]
   return (key) => {
     const slot = keyToSlot(key);
     if (isForeign[slot] === 0) return;
+    // An empty slot can have moved here unnoticed. Then its keys are real, and nobody must delete them.
     throw new RdbError(
       'INVALID',
-      `${name} has a key in the slot ${slot} of another master, so values can be wrong: finish the move of this slot or delete its keys there, and import again with --flush`,
+      `${name} has a key in the slot ${slot}, which another master owned when the import began, so values can be wrong: check its owner in CLUSTER NODES, and import again with --flush, while nobody moves slots`,
     );
   };
 }

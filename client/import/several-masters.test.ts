@@ -224,9 +224,10 @@ describe('an import of several masters', function () {
   for (const place of ['copy', 'changes'] as const) {
     it(`fails if a master has a key of another master's slot in its ${place}`, async () => {
       expect(await importKeyOf('first', place)).to.equal(undefined);
-      expect(String(await importKeyOf('second', place))).to.contain(
-        'has a key in the slot 12539 of another master',
-      );
+      // An empty slot moves without a replicated command, so the key can be a real one.
+      expect(String(await importKeyOf('second', place)))
+        .to.contain('has a key in the slot 12539')
+        .and.not.to.contain('delete');
     });
   }
 
