@@ -67,6 +67,22 @@ describe('commands of a live source', () => {
     expect(report.problems[0]?.reason).to.contain('the type 99');
   });
 
+  it('report no missing library of functions for its deletion', async () => {
+    const source: StreamWriterOptions['source'] = {
+      callWords: () => Promise.reject(new ReplyError('ERR The command has no key arguments')),
+    };
+    for (const [command, problems] of [
+      ['FUNCTION LOAD code', 1],
+      ['FUNCTION RESTORE payload', 1],
+      ['function delete name', 0],
+      ['FUNCTION FLUSH', 0],
+    ] as const) {
+      const report = new ImportReport();
+      await apply(0, [[100, command]], { report, source });
+      expect(report.problems, command).to.have.length(problems);
+    }
+  });
+
   it('report an unknown outcome as such', async () => {
     const cluster = fakeCluster((_, onReply) => onReply(new ReplyError('UNKNOWN no leader')));
     const failure = await apply(0, [[100, 'SET a 1']], { cluster }).catch(({ reason }) => reason);

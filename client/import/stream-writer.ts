@@ -279,7 +279,8 @@ export class StreamWriter {
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       if (name === 'FUNCTION') {
-        this.#options.report.addProblem(functionLibrary);
+        const isDeletion = /^(DELETE|FLUSH)$/i.test(String(words[1]));
+        if (!isDeletion) this.#options.report.addProblem(functionLibrary);
         return [];
       }
       throw new RdbError(
