@@ -8,7 +8,7 @@ import { DatabaseMap } from '../import/database-map.ts';
 import { watchGenerations } from '../import/generation-watch.ts';
 import { importKeys } from '../import/import-keys.ts';
 import { ImportReport } from '../import/import-report.ts';
-import { findMasters, importMasters } from '../import/import-server.ts';
+import { findMasters, importMasters, type Master } from '../import/import-server.ts';
 import { parseName } from '../import/key-names.ts';
 import { databases, pauseMs, progressMs, shownKeyBytes, shownKeysMax } from '../import/limits.ts';
 import { hasFurtherData, laterWrites, versionOf } from '../import/rdb-file.ts';
@@ -128,6 +128,7 @@ async function importLive(
     throw new UsageError('an import copies all databases: remove the number at the end of the URL');
   }
   const masters = await findMasters(address, { timeoutMs, signal });
+  if (args.flag('flush')) requireOtherCluster(client, masters);
   await using writer = await openWriter(client, context, report);
   const replaces = args.flag('replace');
   const checkCluster = await watchGenerations(client, signal);
@@ -143,6 +144,16 @@ async function importLive(
   } finally {
     ended.abort();
   }
+}
+
+/** Another cluster of r_db can be the source, so a wrong RDB_ADDRESSES can name the same one. */
+function requireOtherCluster(client: Client, masters: readonly Master[]): void {
+  const { nodes } = client.topology();
+  if (!masters.some((master) => nodes.some(({ id }) => id === master.id))) return;
+  throw new RdbError(
+    'INVALID',
+    'the source is this cluster itself, so a flush would delete the keys before their import: correct the URL or the address of the cluster',
+  );
 }
 
 /** Resolves at the first order to take over. Until the signal, a later order can accept missing data. */
