@@ -133,7 +133,7 @@ async function readSlotOwners(master: Master, options: CheckOptions): Promise<st
   return masters[0]?.slotOwners;
 }
 
-async function importMaster(master: RedisAddress, options: FollowOptions): Promise<void> {
+async function importMaster(master: Master, options: FollowOptions): Promise<void> {
   const link = await ReplicationLink.open(master, options).catch((error: unknown) => {
     if (!(error instanceof ReplyError)) throw error;
     // Such a server accepts replicas later, and a scan would miss its further writes.

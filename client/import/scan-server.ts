@@ -1,22 +1,36 @@
 /** Copies the keys of a server that accepts no replicas, as many hosted services do. */
+import type { SlotRange } from '@r-db/proto/slots.ts';
+import type { Words } from '../redis/command-buffer.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
-import { ReplyError } from '../redis/reply-parser.ts';
+import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource } from './connect-source.ts';
 import type { FollowOptions } from './follow-server.ts';
 import { wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf } from './key-names.ts';
 import { databases, scannedKeys } from './limits.ts';
+import { requireOwnSlots } from './own-slots.ts';
 import { functionLibrary } from './rdb-file.ts';
 import { decodeKey, expiryOf, parsePage, type SourceKey } from './source-keys.ts';
 
-/** Resolves when the cluster has all keys. Changes during the copy can be missing. */
-export async function scanServer(address: RedisAddress, options: FollowOptions): Promise<void> {
+/** Resolves when the cluster has all keys. Changes during the copy can be missing. `slots`: those of a master in a cluster. */
+export async function scanServer(
+  address: RedisAddress & { readonly slots?: readonly SlotRange[] },
+  options: FollowOptions,
+): Promise<void> {
   const { writer, report, databaseMap } = options;
   await using source = await connectSource(address, options);
   const progress = report.addSource(source.name);
   progress.warning = 'it accepts no replicas, so writes during the copy can be missing';
-  const keyspace = String(await source.call('INFO', 'keyspace'));
+  // Both commands travel together, so the answers belong to the same moment.
+  const readWithSlots = async (...words: Words): Promise<Reply> => {
+    const [reply] = await Promise.all([
+      source.callWords(words),
+      requireOwnSlots(source, address.slots),
+    ]);
+    return reply;
+  };
+  const keyspace = String(await readWithSlots('INFO', 'keyspace'));
   for (const [, digits] of keyspace.matchAll(/^db(\d+):/gm)) {
     const sourceDatabase = Number(digits);
     const database = databaseMap.toCluster(sourceDatabase);
@@ -24,7 +38,7 @@ export async function scanServer(address: RedisAddress, options: FollowOptions):
     let cursor = '0';
     do {
       options.signal.throwIfAborted();
-      const page = await source.call('SCAN', cursor, 'COUNT', scannedKeys);
+      const page = await readWithSlots('SCAN', cursor, 'COUNT', scannedKeys);
       const { next, keys } = parsePage(page);
       cursor = next;
       const found = await Promise.all(keys.map((key) => readKey(source, { database, key })));
