@@ -21,13 +21,16 @@ export class LongReplyError extends ProtocolError {
   }
 }
 
-/** The result for a reply whose end has not arrived. */
+/** The result for an element whose end has not arrived. */
 const incomplete = Symbol('incomplete');
+/** The result for the start of a list that has elements. */
+const opened = Symbol('opened');
 
-interface ListStart {
+type Element = Reply | typeof incomplete | typeof opened;
+
+interface OpenList {
   readonly length: number;
-  /** 1 for the outermost list. */
-  readonly depth: number;
+  readonly elements: Reply[];
 }
 
 const lineEnd = 13;
@@ -38,14 +41,18 @@ export class ReplyParser {
   #at = 0;
   #later: Buffer[] = [];
   #laterBytes = 0;
-  /** Length that the next reply has at least. So a long value is joined only once. */
+  /** Length that the next element has at least. So a long value is joined only once. */
   #bytesMin = 1;
   /** End of an incomplete value in `#chunk`. */
   #valueEnd = 0;
+  /** The incomplete lists of the current reply, the outermost first. So each element is parsed only once. */
+  readonly #lists: OpenList[] = [];
   /** Sum of the lengths of all lists that have begun in the current reply. */
   #elements = 0;
+  /** Bytes of the current reply that are parsed. */
+  #parsedBytes = 0;
 
-  /** Bytes that no reply has used yet. */
+  /** Bytes that are not parsed yet. Directly after a reply, these are all bytes behind it. */
   get unusedBytes(): number {
     return this.#chunk.length - this.#at + this.#laterBytes;
   }
@@ -60,25 +67,40 @@ export class ReplyParser {
     while (this.unusedBytes >= this.#bytesMin) {
       if (this.#chunk.length - this.#at < this.#bytesMin) this.#join();
       // Servers send empty lines while a reply takes long, to keep the connection open.
-      while (this.#chunk[this.#at] === lineFeed) this.#at++;
+      while (this.#lists.length === 0 && this.#chunk[this.#at] === lineFeed) this.#at++;
       const start = this.#at;
       this.#valueEnd = 0;
-      this.#elements = 0;
-      const reply = this.#parse(0);
-      if (reply !== incomplete) {
+      const element = this.#parseElement();
+      if (element === incomplete) {
+        this.#at = start;
+        this.#bytesMin = Math.max(this.#valueEnd, this.#chunk.length + 1) - start;
+      } else {
+        this.#parsedBytes += this.#at - start;
         this.#bytesMin = 1;
-        return reply;
+        const reply = element === opened ? undefined : this.#addElement(element);
+        if (reply !== undefined) return reply;
       }
-      this.#at = start;
-      this.#bytesMin = Math.max(this.#valueEnd, this.#chunk.length + 1) - start;
-      if (this.#bytesMin > replyBytesMax) {
+      if (this.#parsedBytes + this.#bytesMin > replyBytesMax) {
         throw new LongReplyError(`more than ${replyBytesMax / 2 ** 20} MiB`);
       }
     }
     return undefined;
   }
 
-  /** Returns all bytes that no reply has used. They begin something that is no reply. */
+  /** Returns the reply if this element completes it. */
+  #addElement(element: Reply): Reply | undefined {
+    let complete = element;
+    for (let list = this.#lists.at(-1); list !== undefined; list = this.#lists.at(-1)) {
+      if (list.elements.push(complete) < list.length) return undefined;
+      complete = list.elements;
+      this.#lists.pop();
+    }
+    this.#elements = 0;
+    this.#parsedBytes = 0;
+    return complete;
+  }
+
+  /** Returns all bytes behind the last reply. They begin something that is no reply. */
   takeUnused(): Buffer {
     this.#join();
     const rest = this.#chunk.subarray(this.#at);
@@ -100,7 +122,7 @@ export class ReplyParser {
     this.#laterBytes = 0;
   }
 
-  #parse(depth: number): Reply | typeof incomplete {
+  #parseElement(): Element {
     const kind = this.#chunk[this.#at];
     const end = this.#chunk.indexOf(lineEnd, this.#at);
     if (end < 0 && this.#chunk.length - this.#at > lineBytesMax) {
@@ -120,7 +142,7 @@ export class ReplyParser {
       case 36: // $
         return this.#parseText(parseLength(line));
       case 42: // *
-        return this.#parseList({ length: parseLength(line), depth: depth + 1 });
+        return this.#openList(parseLength(line));
       default:
         throw new ProtocolError(`unexpected ${JSON.stringify(String.fromCharCode(kind) + line)}`);
     }
@@ -138,20 +160,18 @@ export class ReplyParser {
     return text;
   }
 
-  #parseList({ length, depth }: ListStart): readonly Reply[] | null | typeof incomplete {
-    if (depth > listDepthMax) throw new ProtocolError(`more than ${listDepthMax} lists are nested`);
+  #openList(length: number): Element {
+    if (this.#lists.length >= listDepthMax) {
+      throw new ProtocolError(`more than ${listDepthMax} lists are nested`);
+    }
     if (length < 0) return null;
+    if (length === 0) return [];
     this.#elements += length;
     if (this.#elements > replyElementsMax) {
       throw new LongReplyError(`more than ${replyElementsMax} elements`);
     }
-    const list: Reply[] = [];
-    for (let left = length; left > 0; left--) {
-      const reply = this.#parse(depth);
-      if (reply === incomplete) return incomplete;
-      list.push(reply);
-    }
-    return list;
+    this.#lists.push({ length, elements: [] });
+    return opened;
   }
 }
 
