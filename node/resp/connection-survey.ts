@@ -22,14 +22,14 @@ export interface SurveyContext {
 }
 
 export async function answerQuestion(
-  connections: Iterable<RespConnection>,
+  connections: ReadonlyMap<number, RespConnection>,
   question: Extract<Question, { filter: unknown }>,
   { time, clock, waiting }: SurveyContext,
 ): Promise<Answer> {
   const { kind, filter } = question;
   const ids: number[] = [];
   let lines = '';
-  for (const connection of connections) {
+  for (const connection of listCandidates(connections, filter.ids)) {
     if (time.isOverAfter(bytesOfOne)) {
       await time.nextTurn();
     }
@@ -58,6 +58,16 @@ export async function answerQuestion(
     }
   }
   return { ids, lines };
+}
+
+/** Returns the connections that can match. They are bounded, because clients can connect faster than the survey advances. */
+function listCandidates(
+  connections: ReadonlyMap<number, RespConnection>,
+  ids: readonly number[] | undefined,
+): Iterable<RespConnection> {
+  if (ids?.length !== 1) return connections.values().take(connections.size);
+  // Each redirected invalidation names one client, so a search would need quadratic time.
+  return ids.flatMap((id) => connections.get(id) ?? []);
 }
 
 /**

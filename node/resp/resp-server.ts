@@ -280,7 +280,7 @@ export class RespServer {
       return Promise.resolve({ ids: [], lines: '' });
     }
     if (question.kind === 'pause') pause.begin(question);
-    return answerQuestion(this.#connections.values(), question, { clock, time, waiting });
+    return answerQuestion(this.#connections, question, { clock, time, waiting });
   }
 
   /** Resolves when all other nodes know the change, or after some time. */

@@ -32,7 +32,7 @@ async function list(call: Call, kind: SubscriptionKind): Promise<void> {
   // The number of names precedes them, and is known only afterwards.
   const found = new Reply(connection.client.protocol);
   let count = 0;
-  for (const name of services.pubsub.interest.names(kind)) {
+  for (const name of services.pubsub.interest.listPresentNames(kind)) {
     if (connection.isClosed) break;
     const text = Buffer.from(name, 'latin1');
     if (time.isOverAfter(text.length + costOfName)) await time.nextTurn();

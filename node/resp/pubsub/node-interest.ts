@@ -18,6 +18,8 @@ interface Listeners {
   /** Number of clients by thread. */
   readonly counts: number[];
   total: number;
+  /** The value of `changes` when the name began. */
+  readonly since: number;
 }
 
 export interface Pattern extends Listeners {
@@ -68,7 +70,8 @@ export class NodeInterest {
   }
 
   #add(kind: SubscriptionKind, name: string): Listeners {
-    const listeners = { counts: Array.from({ length: this.#threads }, () => 0), total: 0 };
+    const counts = Array.from({ length: this.#threads }, () => 0);
+    const listeners = { counts, total: 0, since: this.changes };
     if (kind !== 'pattern') {
       this.#table(kind).set(name, listeners);
       return listeners;
@@ -88,6 +91,15 @@ export class NodeInterest {
   /** All names that clients of this node listen to. */
   names(kind: SubscriptionKind): MapIterator<string> {
     return this.#table(kind).keys();
+  }
+
+  /** Like `names`, but without those that begin after the first step. So a slow caller gets bounded bytes. */
+  *listPresentNames(kind: SubscriptionKind): Generator<string> {
+    const { changes } = this;
+    for (const [name, { since }] of this.#table(kind)) {
+      if (since > changes) return;
+      yield name;
+    }
   }
 
   /** Number of names that clients of this node listen to. */

@@ -62,6 +62,23 @@ describe('publish/subscribe on one node', () => {
       await client.expect(['PUBSUB', 'CHANNELS', 'a'.repeat(16_385)], tooLong);
     }));
 
+  it('lists no channels that began during the search, so that its reply is bounded', () =>
+    withClient(async (client, { port, services }) => {
+      await using listener = await RawClient.connect(port);
+      const name = (index: number): string => `${index}`.padEnd(16_000, 'a').concat('b');
+      await readReply(listener.command('SUBSCRIBE', name(0)));
+      const { interest } = services.pubsub;
+      const turn = services.time.nextTurn.bind(services.time);
+      let turns = 0;
+      services.time.nextTurn = () => {
+        if (++turns < 5) interest.change(0, { kind: 'channel', name: name(turns), by: 1 });
+        return turn();
+      };
+      const names = await runCommand(client, 'PUBSUB', 'CHANNELS', `*${'a'.repeat(2000)}b*`);
+      expect(turns).to.be.above(0);
+      expect(names).to.have.length(1);
+    }));
+
   it('refuses subscriptions with names that would make each search slow', () =>
     withClient(async (client) => {
       for (const command of ['SUBSCRIBE', 'SSUBSCRIBE']) {

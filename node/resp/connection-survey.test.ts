@@ -1,0 +1,44 @@
+import { expect } from 'chai';
+import { describe, it } from 'mocha';
+import { answerQuestion, type SurveyContext } from './connection-survey.ts';
+import type { RespConnection } from './resp-connection.ts';
+
+/** Returns connections of a thread that has time for one of them in each turn. */
+function makeThread(count: number) {
+  const connections = new Map<number, RespConnection>();
+  const addConnection = (): void => {
+    const client = { id: connections.size + 1, protocol: 2, user: { isLoggedIn: true } };
+    connections.set(client.id, { client, destroy: () => {} } as unknown as RespConnection);
+  };
+  while (connections.size < count) addConnection();
+  const thread = { turns: 0, onTurn: (): void => {} };
+  const nextTurn = async (): Promise<void> => {
+    thread.turns++;
+    thread.onTurn();
+  };
+  const context = { time: { isOverAfter: () => true, nextTurn }, clock: { monotonicMs: () => 0 } };
+  return { connections, addConnection, thread, context: context as unknown as SurveyContext };
+}
+
+describe('a survey of connections', () => {
+  it('finds the target of a redirected invalidation without a search', async () => {
+    const { connections, thread, context } = makeThread(1000);
+    for (const [id, found] of [
+      [700, [700]],
+      [1001, []],
+    ] as const) {
+      const question = { kind: 'invalidate', filter: { ids: [id] }, messages: undefined } as const;
+      expect((await answerQuestion(connections, question, context)).ids).to.deep.equal(found);
+    }
+    expect(thread.turns).to.be.at.most(2);
+  });
+
+  it('ends although a client connects in each turn', async () => {
+    const { connections, addConnection, thread, context } = makeThread(3);
+    thread.onTurn = () => {
+      if (thread.turns < 100) addConnection();
+    };
+    const { ids } = await answerQuestion(connections, { kind: 'kill', filter: {} }, context);
+    expect(ids).to.deep.equal([1, 2, 3]);
+  });
+});
