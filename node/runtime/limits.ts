@@ -130,8 +130,10 @@ export const serverLimits = {
   prefixesMax: 256,
   /** Changed keys that one message contains. With more, the client drops its whole cache. */
   unsentChangesMax: 1000,
-  /** Memory of these keys for all clients of a thread. Smaller: many clients with BCAST drop their caches more often. */
+  /** Memory of these keys for all clients of a thread. Smaller: clients that wait for replies drop their caches more often. */
   unsentChangesBytesMax: 4096 * kibibyte,
+  /** The thread sends the names when it has gathered so many. One slice for 100 clients with BCAST could fill all their memory. */
+  gatheredChangesBytesMax: 1024 * kibibyte,
   /** Changed keys that are compared with the cached ones in one slice: about 0.2 ms. */
   changedKeysSlice: 512,
   /** How far a thread can be behind the changed keys. Then it skips them, and its clients drop their whole caches. */

@@ -128,6 +128,20 @@ describe('the invalidations of a client', () => {
     expect(await thread.awaitMessage(victim.messages, 200)).to.include('victim');
   });
 
+  it('keep their names if hundreds of clients with BCAST get a burst of writes', async () => {
+    using thread = makeThread({ stepsOfTurn: 10_000 });
+    const clients = [];
+    const options = { mode: 'broadcast', prefixes: ['name'] } as const;
+    while (clients.length < 300) clients.push(await thread.addClient(options));
+    const names = makeNames(500).map((name) => name.padEnd(30, '.'));
+    for (const name of names) thread.write(name);
+    await thread.awaitMessage([], 200);
+    for (const { messages } of clients) {
+      expect(messages).not.to.include(dropAll);
+      expect(messages.join('').match(/name-\d+\.+/g)).to.deep.equal(names);
+    }
+  });
+
   it('become a null for a client that reads far more names than have memory', async () => {
     using thread = makeThread({ keyBytesMax: 10_000 });
     const { who, messages } = await thread.addClient();

@@ -253,9 +253,13 @@ export class Tracking {
   /** Finds the clients that must drop these keys. Returns false if it has given up at `deadlineMs` (monotonic). */
   async #addChanges(keys: readonly string[], deadlineMs: number): Promise<boolean> {
     const { time, clock } = this.#context;
+    let keptBytes = this.#unsent.bytes;
     for (const cost of this.#listSteps(keys)) {
-      if (!time.isOverAfter(cost)) continue;
-      await time.nextTurn();
+      if (this.#unsent.bytes - keptBytes > serverLimits.gatheredChangesBytesMax) {
+        await this.#sendAll();
+        keptBytes = this.#unsent.bytes;
+      } else if (time.isOverAfter(cost)) await time.nextTurn();
+      else continue;
       if (clock.monotonicMs() > deadlineMs) return false;
     }
     return true;

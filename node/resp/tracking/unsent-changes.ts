@@ -19,6 +19,11 @@ export class UnsentChanges<Client> {
   readonly #clients = new Map<Client, Names | 'all'>();
   #bytes = 0;
 
+  /** Memory of the names of all clients. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Whether so much memory is in use that clients which can't get their names now should give them up. */
   get isShort(): boolean {
     return this.#bytes > serverLimits.unsentChangesBytesMax / 2;
