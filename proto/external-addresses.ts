@@ -46,3 +46,8 @@ export function formatExternalAddresses({ cluster, nodes }: ExternalAddresses): 
 export function formatAddress({ host, port }: ExternalAddress): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
+
+/** The ID under which the whole cluster appears as one node: 40 hexadecimal digits, as in Redis. */
+export function clusterNodeId(clusterId: string): string {
+  return Buffer.from(clusterId).toString('hex').slice(0, 40).padEnd(40, '0');
+}

@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
+import { clusterNodeId } from '@r-db/proto/external-addresses.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
 import { DatabaseMap } from '../import/database-map.ts';
@@ -148,8 +149,9 @@ async function importLive(
 
 /** Another cluster of r_db can be the source, so a wrong RDB_ADDRESSES can name the same one. */
 function requireOtherCluster(client: Client, masters: readonly Master[]): void {
-  const { nodes } = client.topology();
-  if (!masters.some((master) => nodes.some(({ id }) => id === master.id))) return;
+  const { clusterId, nodes } = client.topology();
+  const ownIds = [clusterNodeId(clusterId), ...nodes.map(({ id }) => id)];
+  if (!masters.some(({ id }) => id !== undefined && ownIds.includes(id))) return;
   throw new RdbError(
     'INVALID',
     'the source is this cluster itself, so a flush would delete the keys before their import: correct the URL or the address of the cluster',

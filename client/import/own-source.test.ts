@@ -21,4 +21,19 @@ describe('an import whose source is the cluster itself', function () {
     expect(err).to.contain('the source is this cluster itself');
     expect(code).to.equal(exitCodes.failed);
   });
+
+  it('also refuses it at the external address, where the cluster appears as one node', async () => {
+    const [node, spare] = (await freePorts(2)) as [NodePorts, NodePorts];
+    const settings = {
+      RDB_EXTERNAL_PORT: String(spare.any),
+      RDB_EXTERNAL_NODE_PORT: String(spare.grpc),
+      RDB_EXTERNAL_ADDRESSES: `127.0.0.1:${spare.any}`,
+    };
+    await using _cluster = await startLocalCluster({ ports: [node], settings });
+    await using target = await ImportTarget.connect(node);
+    await target.redis.call('SET', 'key', 'value');
+    const { err } = await target.rdb(['import', `redis://127.0.0.1:${spare.any}`, '--flush']);
+    expect(String(await target.redis.call('GET', 'key'))).to.equal('value');
+    expect(err).to.contain('the source is this cluster itself');
+  });
 });

@@ -2,7 +2,7 @@
  * The topology that clients outside of Kubernetes see. They can't reach the nodes at their own
  * addresses.
  */
-import type { ExternalAddresses } from '@r-db/proto/external-addresses.ts';
+import { clusterNodeId, type ExternalAddresses } from '@r-db/proto/external-addresses.ts';
 import { slotCount } from '@r-db/proto/limits.ts';
 import type { NodeAddresses, Topology, TopologyNode } from '../../runtime/topology.ts';
 import { externalAddressesOf } from '../external-addresses.ts';
@@ -62,11 +62,6 @@ function listNamedNodes(
 ): readonly TopologyNode[] {
   const known = topology?.nodes.filter(({ addresses }) => addresses !== undefined) ?? [];
   return known.every(({ name }) => external.has(name)) ? known : [];
-}
-
-/** The ID under which the whole cluster appears as one node: 40 hexadecimal digits, as in Redis. */
-export function clusterNodeId(clusterId: string): string {
-  return Buffer.from(clusterId).toString('hex').slice(0, 40).padEnd(40, '0');
 }
 
 function withAddress(node: TopologyNode, address: NodeAddresses['resp'] | undefined): TopologyNode {

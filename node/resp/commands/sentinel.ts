@@ -3,12 +3,13 @@
  * of all clients. So there is nothing to discover, and each reply names the one address of the
  * cluster, whatever name the application has for its master.
  */
+
+import { clusterNodeId } from '@r-db/proto/external-addresses.ts';
 import type { Settings } from '../../config/schema.ts';
 import type { NodeIdentity } from '../../runtime/topology.ts';
 import { externalAddressesOf } from '../external-addresses.ts';
 import type { Reply } from '../resp-reply.ts';
 import { type Call, container, type Subcommand, shownText } from './command.ts';
-import { clusterNodeId } from './external-topology.ts';
 
 /** Port of the Service that the operator creates. */
 const servicePort = 6379;
