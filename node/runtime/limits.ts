@@ -117,8 +117,10 @@ export const serverLimits = {
   trackedArgumentsMax: 1024,
   /** The length of these keys together. An open transaction keeps their names on the heap. */
   trackedNamesBytesMax: 256 * kibibyte,
-  /** Memory of cached names above their bound, until the thread forgets the oldest. Further reads count as too large to track. */
+  /** Memory of cached names above their bound, until the thread forgets the oldest. One read can add at most as much. */
   trackedExcessBytesMax: 512 * kibibyte,
+  /** Above that, a read first forgets so much more than necessary: about 500 names. Smaller: more searches for the oldest. */
+  forgottenBytesSlice: 128 * kibibyte,
   /** The part of the memory for cached names that all open transactions can use. Larger: they displace more keys. */
   trackedQueuedShare: 1 / 2,
   /**

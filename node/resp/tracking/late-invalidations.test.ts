@@ -12,7 +12,7 @@ import { Tracking } from './tracking.ts';
 function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {}) {
   const harness = makeHarness();
   const clients: Subscriber[] = [];
-  const state = { turns: 0, steps: 0, onTurn: (): void => {} };
+  const state = { turns: 0, steps: 0, keyBytesMax, onTurn: (): void => {} };
   const endTurn = async (): Promise<void> => {
     await nextTurn();
     state.turns++;
@@ -31,7 +31,7 @@ function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {
     time: time as unknown as ClientTime,
     clock: { monotonicMs: () => state.turns * turnMs },
     ask: () => nextTurn([]),
-    keyBytesMax: () => keyBytesMax,
+    keyBytesMax: () => state.keyBytesMax,
   });
   return {
     state,
@@ -151,7 +151,28 @@ describe('the invalidations of a client', () => {
     expect(thread.state.turns).to.be.below(100);
     messages.length = 0;
     thread.write(`name-${namesMade - 1}`);
-    expect(await thread.awaitMessage(messages, 10)).to.equal(dropAll);
+    expect(await thread.awaitMessage(messages, 10)).to.include(`name-${namesMade - 1}`);
+  });
+
+  it('keep their names if many clients send pipelines of reads while the memory is full', async () => {
+    using thread = makeThread({ stepsOfTurn: 10_000, keyBytesMax: 10_000 });
+    const clients = [];
+    while (clients.length < 50) clients.push(await thread.addClient());
+    for (const { who } of clients) thread.tracking.rememberReads(who, makeNames(100));
+    thread.write('other');
+    await thread.awaitMessage([], 20);
+    for (const { messages } of clients) expect(messages).not.to.deep.equal([]);
+    expect(clients.flatMap(({ messages }) => messages)).not.to.include(dropAll);
+  });
+
+  it('become a null for a client that reads after the memory for names has shrunk', async () => {
+    using thread = makeThread({ keyBytesMax: 2 ** 24 });
+    const [earlier, { who, messages }] = [await thread.addClient(), await thread.addClient()];
+    thread.tracking.rememberReads(earlier.who, makeNames(10_000));
+    thread.state.keyBytesMax = 10_000;
+    thread.tracking.rememberReads(who, ['victim']);
+    thread.write('victim');
+    expect(await thread.awaitMessage(messages, 500)).to.equal(dropAll);
   });
 
   it('keep no long lists for clients that miss replies, and so remain names for others', async () => {

@@ -43,11 +43,11 @@ export class TrackedKeys {
   }
 
   /**
-   * Yields the oldest keys until the present excess is gone. The caller must `take` each. One iterator serves all,
+   * Yields the oldest keys until `bytes` of the excess are gone. The caller must `take` each. One iterator serves all,
    * because a new one would pass all deleted entries again.
    */
-  *listExcess(): Generator<string> {
-    let leftBytes = this.excessBytes;
+  *listExcess(bytes = this.excessBytes): Generator<string> {
+    let leftBytes = bytes;
     for (const [key, readers] of this.#readers) {
       if (leftBytes <= 0 || this.excessBytes === 0) return;
       leftBytes -= entryBytes * readers.size + key.length;

@@ -157,8 +157,7 @@ export class Tracking {
 
   /** The client can cache these keys after its next command. Call it before the command runs. */
   rememberReads(who: Subscriber, keys: ReadKeys): void {
-    // Clients can read new names faster than the thread forgets old ones.
-    if (keys === 'many' || this.#keys.excessBytes > serverLimits.trackedExcessBytesMax) {
+    if (keys === 'many' || !this.#makeRoomForNames()) {
       this.#manyKeys.add(who);
       return;
     }
@@ -170,6 +169,21 @@ export class Tracking {
       this.#isCheckRequested = false;
       this.#check();
     });
+  }
+
+  /**
+   * Clients can read new names faster than the thread forgets old ones in its slices. Then the readers do that work.
+   * Returns false if that would take too long, because the memory for names has shrunk.
+   */
+  #makeRoomForNames(): boolean {
+    const { trackedExcessBytesMax, forgottenBytesSlice } = serverLimits;
+    const overBytes = this.#keys.excessBytes - trackedExcessBytesMax;
+    if (overBytes <= 0) return true;
+    if (overBytes > trackedExcessBytesMax) return false;
+    for (const key of this.#keys.listExcess(overBytes + forgottenBytesSlice)) {
+      this.#invalidateKey(key);
+    }
+    return true;
   }
 
   /**
