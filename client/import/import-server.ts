@@ -13,7 +13,7 @@ import { createSlotCheck, requireEmptySlots } from './foreign-slots.ts';
 import { cutOverPollMs, cutOverSilenceMs } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { scanServer } from './scan-server.ts';
-import { requireList, requireMaster } from './source-keys.ts';
+import { propertyIn, requireList, requireMaster } from './source-keys.ts';
 
 export interface ServerImportOptions
   extends Omit<FollowOptions, 'cutOver' | 'hasOtherMasters' | 'requireOwnKey'> {
@@ -156,7 +156,7 @@ async function importMaster(master: Master, options: FollowOptions): Promise<voi
 
 /**
  * Returns all masters of the Redis Cluster to which the server belongs, or only this server. Rejects with
- * RdbError if that is a replica, if a slot is moving, or if slots have failed. It also rejects if a master
+ * RdbError if that is a replica or a Sentinel, if a slot is moving, or if slots have failed. It also rejects if a master
  * announces a wrong address, or has keys of another one.
  */
 export async function findMasters(
@@ -196,7 +196,9 @@ async function listMasters(address: RedisAddress, options: CheckOptions): Promis
     throw isBroken ? new SourceError(error, address) : error;
   });
   if (!/^cluster_enabled:1/m.test(String(information))) {
-    requireMaster(await ask(source, 'INFO', 'replication'));
+    const replication = await ask(source, 'INFO', 'replication');
+    requireMaster(replication);
+    if (propertyIn(replication, 'role') === undefined) await requireNoSentinel(source);
     return { masters: [address], isCluster: false };
   }
   const nodes = String(await ask(source, 'CLUSTER', 'NODES'));
@@ -241,6 +243,15 @@ async function listMasters(address: RedisAddress, options: CheckOptions): Promis
     isCluster: true,
     senderId: /^(\S+) \S+ myself\b/m.exec(nodes)?.[1],
   };
+}
+
+/** A Sentinel refuses replicas and lists no databases, so a scan would succeed without any key. */
+async function requireNoSentinel(source: RedisConnection): Promise<void> {
+  if (propertyIn(await ask(source, 'INFO', 'sentinel'), 'sentinel_masters') === undefined) return;
+  throw new RdbError(
+    'INVALID',
+    `${source.name} is a Sentinel, which has no keys: import from the server that SENTINEL GET-MASTER-ADDR-BY-NAME names`,
+  );
 }
 
 /** CLUSTER SLOTS also lists slots that nobody serves, and a scan would silently miss their keys. */

@@ -36,4 +36,14 @@ describe('an import whose source is the cluster itself', function () {
     expect(String(await target.redis.call('GET', 'key'))).to.equal('value');
     expect(err).to.contain('the source is this cluster itself');
   });
+
+  it('refuses the port of Sentinel, which looks like a server without keys', async () => {
+    const [node] = (await freePorts(1)) as [NodePorts];
+    await using _cluster = await startLocalCluster({ ports: [node] });
+    await using target = await ImportTarget.connect(node);
+    await target.redis.call('SET', 'key', 'value');
+    const { err } = await target.rdb(['import', `redis://127.0.0.1:${node.sentinel}`, '--flush']);
+    expect(String(await target.redis.call('GET', 'key'))).to.equal('value');
+    expect(err).to.contain('is a Sentinel');
+  });
 });
