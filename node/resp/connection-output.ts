@@ -206,7 +206,7 @@ export class ConnectionOutput implements Recipient, Subscriber {
 
   /** Call this when the client may have all its replies. It then gets the messages that have waited for them. */
   endReplies(): void {
-    if (this.client.tracking !== undefined) void this.#context.tracking.sendTo(this);
+    if (this.client.tracking !== undefined) this.#context.tracking.sendTo(this);
   }
 
   /** Holds back all further replies until `batches` more batches are resolved. */

@@ -1,13 +1,14 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { answerQuestion, type SurveyContext } from './connection-survey.ts';
+import { answerQuestion, deliverRedirections, type SurveyContext } from './connection-survey.ts';
 import type { RespConnection } from './resp-connection.ts';
 
 /** Returns connections of a thread that has time for one of them in each turn. */
 function makeThread(count: number) {
   const connections = new Map<number, RespConnection>();
   const addConnection = (): void => {
-    const client = { id: connections.size + 1, protocol: 2, user: { isLoggedIn: true } };
+    const user = { name: 'app', isLoggedIn: true };
+    const client = { id: connections.size + 1, protocol: 2, user };
     connections.set(client.id, { client, destroy: () => {} } as unknown as RespConnection);
   };
   while (connections.size < count) addConnection();
@@ -16,20 +17,23 @@ function makeThread(count: number) {
     thread.turns++;
     thread.onTurn();
   };
-  const context = { time: { isOverAfter: () => true, nextTurn }, clock: { monotonicMs: () => 0 } };
+  const context = {
+    time: { isOver: true, isOverAfter: () => true, nextTurn },
+    clock: { monotonicMs: () => 0 },
+  };
   return { connections, addConnection, thread, context: context as unknown as SurveyContext };
 }
 
 describe('a survey of connections', () => {
-  it('finds the target of a redirected invalidation without a search', async () => {
+  it('finds the targets of redirected invalidations without a search', async () => {
     const { connections, thread, context } = makeThread(1000);
-    for (const [id, found] of [
-      [700, [700]],
-      [1001, []],
-    ] as const) {
-      const question = { kind: 'invalidate', filter: { ids: [id] }, messages: undefined } as const;
-      expect((await answerQuestion(connections, question, context)).ids).to.deep.equal(found);
-    }
+    const redirections = [
+      { target: 1001, user: 'app', messages: undefined },
+      { target: 700, user: 'app', messages: undefined },
+      { target: 700, user: 'other', messages: undefined },
+    ];
+    const { delivered } = await deliverRedirections(connections, redirections, context.time);
+    expect(delivered).to.deep.equal([1]);
     expect(thread.turns).to.be.at.most(2);
   });
 

@@ -7,7 +7,7 @@ import type { Clock } from '../runtime/clock.ts';
 import type { Client } from './client-state.ts';
 import { describeConnection } from './commands/client-list.ts';
 import { switchMasterChannel } from './pubsub/sentinel-events.ts';
-import { type Answer, matches, type Question } from './questions.ts';
+import { type Answer, matches, type Question, type Redirection } from './questions.ts';
 import type { RespConnection } from './resp-connection.ts';
 import { invalidationFrame } from './tracking/invalidations.ts';
 import type { WaitingClients } from './waiting-clients.ts';
@@ -29,7 +29,8 @@ export async function answerQuestion(
   const { kind, filter } = question;
   const ids: number[] = [];
   let lines = '';
-  for (const connection of listCandidates(connections, filter.ids)) {
+  // Clients can connect faster than the survey advances.
+  for (const connection of connections.values().take(connections.size)) {
     if (time.isOverAfter(bytesOfOne)) {
       await time.nextTurn();
     }
@@ -37,7 +38,6 @@ export async function answerQuestion(
     if (connection.isClosed || !matches(connection.client, filter, nowMs)) {
       continue;
     }
-    if (kind === 'invalidate' && !acceptsInvalidations(connection.client)) continue;
     if (kind === 'unblock') {
       const { waiting: who, endReplicaWait } = connection.client;
       if (endReplicaWait !== undefined) endReplicaWait(question.error);
@@ -47,10 +47,6 @@ export async function answerQuestion(
     if (kind === 'pause') {
       connection.client.isPaused = true;
       connection.client.updateGuard();
-    } else if (kind === 'invalidate') {
-      const { protocol, isListening } = connection.client;
-      const gets = protocol === 3 || isListening;
-      if (gets) connection.subscriber.push(invalidationFrame(question.messages, protocol));
     } else if (kind === 'kill') {
       connection.destroy();
     } else if (kind === 'clients') {
@@ -60,14 +56,25 @@ export async function answerQuestion(
   return { ids, lines };
 }
 
-/** Returns the connections that can match. They are bounded, because clients can connect faster than the survey advances. */
-function listCandidates(
+/** Sends redirected invalidations to those of their targets that belong to this thread. */
+export async function deliverRedirections(
   connections: ReadonlyMap<number, RespConnection>,
-  ids: readonly number[] | undefined,
-): Iterable<RespConnection> {
-  if (ids?.length !== 1) return connections.values().take(connections.size);
-  // Each redirected invalidation names one client, so a search would need quadratic time.
-  return ids.flatMap((id) => connections.get(id) ?? []);
+  redirections: readonly Redirection[],
+  time: ClientTime,
+): Promise<Answer> {
+  const delivered: number[] = [];
+  for (const [index, { target, user, messages }] of redirections.entries()) {
+    if (!connections.has(target)) continue;
+    if (time.isOver) await time.nextTurn();
+    const connection = connections.get(target);
+    if (connection === undefined || connection.isClosed) continue;
+    const { client, subscriber } = connection;
+    if (client.user.name !== user || !acceptsInvalidations(client)) continue;
+    delivered.push(index);
+    const { protocol, isListening } = client;
+    if (protocol === 3 || isListening) subscriber.push(invalidationFrame(messages, protocol));
+  }
+  return { ids: [], lines: '', delivered };
 }
 
 /**

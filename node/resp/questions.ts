@@ -25,17 +25,22 @@ export interface ClientFilter {
   readonly type?: 'normal' | 'pubsub' | 'replication';
 }
 
+/** The invalidations of one client with REDIRECT. */
+export interface Redirection {
+  /** ID of the client that gets them. */
+  readonly target: number;
+  /** The target must have this user. Either connection can have logged in again since CLIENT TRACKING. */
+  readonly user: string;
+  readonly messages: Invalidations;
+}
+
 export type Question =
   | { readonly kind: 'clients'; readonly filter: ClientFilter }
   | { readonly kind: 'kill'; readonly filter: ClientFilter }
   /** Ends the waiting of clients: with this error, or like a time-out. */
   | { readonly kind: 'unblock'; readonly filter: ClientFilter; readonly error: string | undefined }
-  /** Notifies clients that cached keys have changed; undefined: any. */
-  | {
-      readonly kind: 'invalidate';
-      readonly filter: ClientFilter;
-      readonly messages: Invalidations;
-    }
+  /** Notifies clients that cached keys have changed. */
+  | { readonly kind: 'invalidate'; readonly redirections: readonly Redirection[] }
   | ({ readonly kind: 'pause'; readonly filter: ClientFilter } & PauseOptions)
   | { readonly kind: 'unpause' }
   /** Another value of `notify-keyspace-events` counts in the cluster. */
@@ -51,6 +56,8 @@ export interface Answer {
    * The CLIENT LIST lines of the connections, as one text that is cheap to copy between threads.
    */
   readonly lines: string;
+  /** For the question `invalidate`: the positions of the redirections whose target this thread has. */
+  readonly delivered?: readonly number[];
   /** For the question `slow-commands`. */
   readonly slow?: SlowCommands;
   /** For the question `event-types`: the latest change that the thread knows. */

@@ -19,7 +19,7 @@ import { ClientPlaces } from './client-places.ts';
 import { Client } from './client-state.ts';
 import { sentinelUser } from './commands/sentinel-port.ts';
 import { ConnectionDrain } from './connection-drain.ts';
-import { answerQuestion } from './connection-survey.ts';
+import { answerQuestion, deliverRedirections } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
 import { InputAllowance } from './input-allowance.ts';
 import { InputBacklogs } from './input-backlogs.ts';
@@ -274,6 +274,9 @@ export class RespServer {
       return Promise.resolve({ ids: [], lines: '', links: this.#router?.links ?? [] });
     }
     const { clock, time } = this.#services;
+    if (question.kind === 'invalidate') {
+      return deliverRedirections(this.#connections, question.redirections, time);
+    }
     const { pause, waiting } = this.#context;
     if (question.kind === 'unpause') {
       pause.end();

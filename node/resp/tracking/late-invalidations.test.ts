@@ -1,10 +1,11 @@
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { makeHarness, run } from '../../engine/testing/engine-harness.ts';
+import { frame, makeHarness, run } from '../../engine/testing/engine-harness.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
+import type { Answer, Question } from '../questions.ts';
 import type { TrackingOptions } from './client-tracking.ts';
 import { Tracking } from './tracking.ts';
 
@@ -13,6 +14,7 @@ function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {
   const harness = makeHarness();
   const clients: Subscriber[] = [];
   const state = { turns: 0, steps: 0, keyBytesMax, onTurn: (): void => {} };
+  const threads = { ask: (_: Question): Promise<Answer[]> => nextTurn([]) };
   const endTurn = async (): Promise<void> => {
     await nextTurn();
     state.turns++;
@@ -30,11 +32,12 @@ function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {
     engine: harness.engine,
     time: time as unknown as ClientTime,
     clock: { monotonicMs: () => state.turns * turnMs },
-    ask: () => nextTurn([]),
+    ask: (question) => threads.ask(question),
     keyBytesMax: () => state.keyBytesMax,
   });
   return {
     state,
+    threads,
     tracking,
     write: (key: string) => run(harness, ['SET', key, '1']),
     async addClient(options: Partial<TrackingOptions> = {}) {
@@ -103,6 +106,46 @@ describe('the invalidations of a client', () => {
     const victim = await thread.addClient(victimOptions);
     thread.write('victim');
     expect(await thread.awaitMessage(victim.messages, 100)).to.include('victim');
+  });
+
+  it('arrive while redirected messages wait, and these do not pile up', async () => {
+    using thread = makeThread();
+    const answers = Promise.withResolvers<Answer[]>();
+    const questions: Question[] = [];
+    thread.threads.ask = (question) => {
+      questions.push(question);
+      return answers.promise;
+    };
+    const { who } = await thread.addClient({ redirect: 99 });
+    await thread.addClient({ ...victimOptions, redirect: 99 });
+    const victim = await thread.addClient(victimOptions);
+    const names = makeNames(100);
+    for (const name of names) {
+      thread.tracking.rememberReads(who, [name]);
+      thread.tracking.expectWrites(who, [name]);
+      thread.tracking.sendTo(who);
+    }
+    for (const key of ['victim-1', 'victim-2']) {
+      thread.write(key);
+      expect(await thread.awaitMessage(victim.messages, 50)).to.include(key);
+      victim.messages.length = 0;
+    }
+    expect(questions).to.have.length(1);
+    answers.resolve([]);
+    await thread.awaitMessage([], 5);
+    expect(questions).to.have.length(2);
+    const sent = JSON.stringify(questions).match(/(name|victim)-\d+/g);
+    expect(sent).to.have.members([...names, 'victim-1', 'victim-2']);
+  });
+
+  it('are repeated after a wait only for its own prefixes', async () => {
+    using thread = makeThread();
+    await thread.addClient({ mode: 'broadcast', prefixes: ['x'] });
+    const { who, messages } = await thread.addClient(victimOptions);
+    const command = frame('XREAD', 'STREAMS', 'victim-1', 'x-2', '0', '0');
+    thread.tracking.repeatMessages(who.client, command, -1);
+    thread.tracking.sendTo(who);
+    expect(messages.join('').match(/\w+-\d/g)).to.deep.equal(['victim-1']);
   });
 
   it('become a null when the thread is far behind the changes', async () => {
@@ -191,7 +234,7 @@ describe('the invalidations of a client', () => {
     expect(await thread.awaitMessage(victim.messages, 50)).to.include('victim');
     for (const { who } of stalled) {
       Object.assign(who, { hasMissingReplies: false });
-      await thread.tracking.sendTo(who);
+      thread.tracking.sendTo(who);
     }
     const sent = stalled.map(({ messages }) => messages.join(''));
     expect(sent).not.to.include('');

@@ -45,11 +45,6 @@ export class TrackedPrefixes {
     this.#lengths = [...new Set([...this.#clients.keys()].map(({ length }) => length))];
   }
 
-  /** Whether the key has one of the client's prefixes. */
-  covers(who: Subscriber, key: string): boolean {
-    return this.#lengths.some((length) => this.#clients.get(key.slice(0, length))?.has(who));
-  }
-
   *find(key: string): Generator<Subscriber> {
     for (const length of this.#lengths) {
       if (length <= key.length) yield* this.#clients.get(key.slice(0, length)) ?? [];

@@ -17,6 +17,7 @@ import type { Clock } from '../../runtime/clock.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { RequestRouter } from '../any/request-router.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
+import type { Redirection } from '../questions.ts';
 import type { Services } from '../resp-context.ts';
 import { NodeReaders } from './changed-keys-command.ts';
 import {
@@ -25,8 +26,9 @@ import {
   type ReadKeys,
   type TrackingOptions,
 } from './client-tracking.ts';
-import { brokenRedirectFrame, type Invalidations, invalidationFrame } from './invalidations.ts';
+import { type Invalidations, invalidationFrame } from './invalidations.ts';
 import { OtherNodes } from './other-nodes.ts';
+import { Redirects } from './redirects.ts';
 import { TrackedKeys } from './tracked-keys.ts';
 import { TrackedPrefixes } from './tracked-prefixes.ts';
 import { UnsentChanges } from './unsent-changes.ts';
@@ -63,6 +65,7 @@ export class Tracking {
   /** Changes that other nodes have reported since the last check. */
   #reported: string[] = [];
   readonly #unsent = new UnsentChanges<Subscriber>();
+  readonly #redirects: Redirects;
   #timer: NodeJS.Timeout | undefined;
   /** Clients that wait for the first answers of the other nodes. */
   #starting = 0;
@@ -77,6 +80,10 @@ export class Tracking {
       () => context.keyBytesMax() - this.#prefixes.bytes - this.#queuedBytes,
     );
     this.#changed = new ChangedKeys(context.engine.arena);
+    this.#redirects = new Redirects({
+      ask: context.ask,
+      takeRedirection: (who) => this.#takeRedirection(who),
+    });
   }
 
   /** Lets clients on the port `any` cache keys of all nodes. */
@@ -142,6 +149,7 @@ export class Tracking {
     who.client.updateGuard();
     this.#unsent.takeChanges(who);
     this.#manyKeys.delete(who);
+    this.#redirects.deleteClient(who);
     this.#closeIfUnused();
   }
 
@@ -218,7 +226,7 @@ export class Tracking {
     for (const key of keys) {
       const isAffected = tracking.remembersReads
         ? !this.#keys.has(key, id)
-        : this.#prefixes.covers(who, key);
+        : tracking.options.prefixes.some((prefix) => key.startsWith(prefix));
       if (isAffected) this.#unsent.addKey(who, key);
     }
   }
@@ -320,46 +328,49 @@ export class Tracking {
 
   async #sendAll(): Promise<void> {
     const { time } = this.#context;
-    const sent: Promise<void>[] = [];
+    let writes = 0;
     for (const who of this.#unsent.listClients()) {
       // The names of one client can have megabytes.
-      if (time.isOver || sent.length >= serverLimits.pushWritesMax) {
-        await Promise.all([...sent.splice(0), time.nextTurn()]);
+      if (time.isOver || writes >= serverLimits.pushWritesMax) {
+        await time.nextTurn();
+        writes = 0;
       }
-      // A redirected message waits for all threads, so those of a slice wait together.
-      sent.push(this.sendTo(who));
+      writes++;
+      this.sendTo(who);
     }
-    await Promise.all(sent);
   }
 
   /** Sends the changes that a client doesn't know yet. They must not come before a reply with an older value. */
-  async sendTo(who: Subscriber): Promise<void> {
-    if (!this.#unsent.has(who)) return;
-    if (who.hasMissingReplies) {
-      if (this.#unsent.isShort) this.#unsent.addAllKeys(who);
+  sendTo(who: Subscriber): void {
+    const { tracking, protocol } = who.client;
+    if (tracking === undefined || !this.#unsent.has(who)) return;
+    const isRedirected = tracking.options.redirect !== 0;
+    const mustWait = who.hasMissingReplies || (isRedirected && this.#redirects.isSending);
+    if (mustWait && this.#unsent.isShort) this.#unsent.addAllKeys(who);
+    if (who.hasMissingReplies) return;
+    if (isRedirected) {
+      this.#redirects.addClient(who);
       return;
     }
-    const changes = this.#unsent.takeChanges(who) ?? 'all';
-    const isBroadcast = who.client.tracking?.options.mode === 'broadcast';
-    await this.#send(who, changes === 'all' ? undefined : listMessages(changes, isBroadcast));
+    const messages = this.#takeMessages(who, tracking);
+    // In RESP2, the client could not distinguish the message from a reply.
+    if (protocol === 3) who.push(invalidationFrame(messages, 3));
   }
 
-  async #send(who: Subscriber, messages: Invalidations): Promise<void> {
-    const { client } = who;
-    const { tracking, protocol } = client;
-    if (tracking === undefined) return;
+  /** The client can have sent further commands while it waited for its turn. */
+  #takeRedirection(who: Subscriber): Redirection | undefined {
+    const { tracking, user } = who.client;
+    if (tracking === undefined || !this.#unsent.has(who) || who.hasMissingReplies) return undefined;
+    const target = tracking.options.redirect;
+    if (target === 0) return undefined;
+    return { target, user: user.name, messages: this.#takeMessages(who, tracking) };
+  }
+
+  #takeMessages(who: Subscriber, tracking: ClientTracking): Invalidations {
     tracking.notifications++;
-    const { redirect } = tracking.options;
-    if (redirect === 0) {
-      // In RESP2, the client could not distinguish the message from a reply.
-      if (protocol === 3) who.push(invalidationFrame(messages, 3));
-      return;
-    }
-    // Either connection can have logged in as another user since CLIENT TRACKING.
-    const filter = { ids: [redirect], user: client.user.name };
-    const answers = await this.#context.ask({ kind: 'invalidate', filter, messages });
-    tracking.isRedirectBroken = answers.every(({ ids }) => ids.length === 0);
-    if (tracking.isRedirectBroken && protocol === 3) who.push(brokenRedirectFrame(redirect));
+    const changes = this.#unsent.takeChanges(who) ?? 'all';
+    if (changes === 'all') return undefined;
+    return listMessages(changes, tracking.options.mode === 'broadcast');
   }
 }
 
