@@ -134,6 +134,8 @@ export const serverLimits = {
   unsentChangesMax: 1000,
   /** Memory of these keys for all clients of a thread. Smaller: clients that wait for replies drop their caches more often. */
   unsentChangesBytesMax: 4096 * kibibyte,
+  /** Changed keys of one client with REDIRECT that wait for the other threads. All such clients have that memory once more. */
+  redirectedChangesMax: 8192,
   /** The thread sends the names when it has gathered so many. One slice for 100 clients with BCAST could fill all their memory. */
   gatheredChangesBytesMax: 1024 * kibibyte,
   /** Changed keys that are compared with the cached ones in one slice: about 0.2 ms. */

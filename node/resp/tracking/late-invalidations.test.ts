@@ -9,6 +9,8 @@ import type { Answer, Question } from '../questions.ts';
 import type { TrackingOptions } from './client-tracking.ts';
 import { Tracking } from './tracking.ts';
 
+const defaultOptions = { mode: 'reads', prefixes: [], skipsOwnWrites: false, redirect: 0 } as const;
+
 /** A thread whose turns take `turnMs`, and have time for `stepsOfTurn` keys or clients. */
 function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {}) {
   const harness = makeHarness();
@@ -47,8 +49,7 @@ function makeThread({ stepsOfTurn = 100, turnMs = 0, keyBytesMax = 2 ** 20 } = {
       const push = (frame: readonly Buffer[]) => messages.push(frame.join(''));
       const who = { isDirect: true, client, push } as unknown as Subscriber;
       clients.push(who);
-      const defaults = { mode: 'reads', prefixes: [], skipsOwnWrites: false, redirect: 0 } as const;
-      expect(await tracking.start(who, { ...defaults, ...options })).to.equal(undefined);
+      expect(await tracking.start(who, { ...defaultOptions, ...options })).to.equal(undefined);
       return { who, messages };
     },
     /** Returns the first message, or `nothing` if `turnsMax` more turns pass without one. */
@@ -136,6 +137,49 @@ describe('the invalidations of a client', () => {
     expect(questions).to.have.length(2);
     const sent = JSON.stringify(questions).match(/(name|victim)-\d+/g);
     expect(sent).to.have.members([...names, 'victim-1', 'victim-2']);
+  });
+
+  it('are redirected although the client always sends further commands at once', async () => {
+    using thread = makeThread();
+    const questions: Question[] = [];
+    thread.threads.ask = (question) => {
+      questions.push(question);
+      return nextTurn([]);
+    };
+    for (const name of ['first', 'second']) {
+      const { who } = await thread.addClient({ redirect: 99 });
+      thread.tracking.rememberReads(who, [name]);
+      thread.tracking.expectWrites(who, [name]);
+      thread.tracking.sendTo(who);
+      Object.assign(who, { hasMissingReplies: true });
+    }
+    await thread.awaitMessage([], 5);
+    expect(JSON.stringify(questions)).to.include('second');
+  });
+
+  it('keep their names if thousands change while a redirected message is on its way', async () => {
+    using thread = makeThread({ stepsOfTurn: 10_000 });
+    const questions: Question[] = [];
+    thread.threads.ask = (question) => {
+      questions.push(question);
+      return nextTurn([]);
+    };
+    await thread.addClient({ mode: 'broadcast', prefixes: ['name'], redirect: 99 });
+    const names = makeNames(3000);
+    for (const name of names) thread.write(name);
+    await thread.awaitMessage([], 20);
+    expect(JSON.stringify(questions).match(/name-\d+/g)).to.deep.equal(names);
+  });
+
+  it('report no broken redirect after the client has ended that redirect', async () => {
+    using thread = makeThread();
+    const { who, messages } = await thread.addClient({ redirect: 99 });
+    thread.tracking.expectWrites(who, 'many');
+    thread.tracking.sendTo(who);
+    thread.tracking.stop(who);
+    await thread.tracking.start(who, defaultOptions);
+    expect(await thread.awaitMessage(messages, 5)).to.equal('nothing');
+    expect(who.client.tracking?.isRedirectBroken).to.equal(false);
   });
 
   it('are repeated after a wait only for its own prefixes', async () => {

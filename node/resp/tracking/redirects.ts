@@ -6,36 +6,26 @@ import { serverLimits } from '../../runtime/limits.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
 import type { Redirection } from '../questions.ts';
 import type { Services } from '../resp-context.ts';
-import { brokenRedirectFrame } from './invalidations.ts';
-
-export interface RedirectsOptions extends Pick<Services, 'ask'> {
-  /** Takes the unsent changes of a client. Undefined: it has none that can be sent now. */
-  takeRedirection(who: Subscriber): Redirection | undefined;
-}
+import { brokenRedirectFrame, invalidationFrame, listMessages } from './invalidations.ts';
+import { type Changes, UnsentChanges } from './unsent-changes.ts';
 
 export class Redirects {
-  readonly #options: RedirectsOptions;
-  /** In the order of their turns. */
-  readonly #waiting = new Set<Subscriber>();
+  readonly #ask: Services['ask'];
+  readonly #waiting = new UnsentChanges<Subscriber>(serverLimits.redirectedChangesMax);
   #isSending = false;
 
-  constructor(options: RedirectsOptions) {
-    this.#options = options;
+  constructor(ask: Services['ask']) {
+    this.#ask = ask;
   }
 
-  /** Whether further messages must wait. */
-  get isSending(): boolean {
-    return this.#isSending;
-  }
-
-  /** Sends the changes of this client now, or when its turn comes. */
-  addClient(who: Subscriber): void {
-    this.#waiting.add(who);
+  /** Sends the changes now, or when the client's turn comes. It must have the replies with the older values. */
+  addChanges(who: Subscriber, changes: Changes): void {
+    this.#waiting.addChanges(who, changes);
     if (!this.#isSending) void this.#sendBatches();
   }
 
   deleteClient(who: Subscriber): void {
-    this.#waiting.delete(who);
+    this.#waiting.takeChanges(who);
   }
 
   async #sendBatches(): Promise<void> {
@@ -43,11 +33,11 @@ export class Redirects {
     try {
       for (let batch = this.#takeBatch(); batch.size > 0; batch = this.#takeBatch()) {
         const redirections = [...batch.values()];
-        const answers = await this.#options.ask({ kind: 'invalidate', redirections });
+        const answers = await this.#ask({ kind: 'invalidate', redirections });
         const delivered = new Set(answers.flatMap((answer) => answer.delivered ?? []));
         for (const [index, [who, { target }]] of [...batch].entries()) {
           const { tracking, protocol } = who.client;
-          if (tracking === undefined) continue;
+          if (tracking?.options.redirect !== target) continue;
           tracking.isRedirectBroken = !delivered.has(index);
           if (tracking.isRedirectBroken && protocol === 3) who.push(brokenRedirectFrame(target));
         }
@@ -62,13 +52,20 @@ export class Redirects {
     const { pushWritesMax, unsentChangesMax } = serverLimits;
     const batch = new Map<Subscriber, Redirection>();
     let names = 0;
-    for (const who of this.#waiting) {
+    for (const who of this.#waiting.listClients()) {
       if (batch.size >= pushWritesMax || names >= unsentChangesMax) break;
-      this.#waiting.delete(who);
-      const redirection = this.#options.takeRedirection(who);
-      if (redirection === undefined) continue;
-      batch.set(who, redirection);
-      for (const keys of redirection.messages ?? []) names += keys.length;
+      const changes = this.#waiting.takeChanges(who) ?? 'all';
+      const { tracking, user } = who.client;
+      if (tracking === undefined) continue;
+      const messages = listMessages(changes, tracking.options);
+      const target = tracking.options.redirect;
+      if (target === 0) {
+        // The client has ended its redirect meanwhile, and kept its cache.
+        if (who.client.protocol === 3) who.push(invalidationFrame(messages, 3));
+        continue;
+      }
+      batch.set(who, { target, user: user.name, messages });
+      names += changes === 'all' ? 0 : changes.size;
     }
     return batch;
   }

@@ -17,7 +17,6 @@ import type { Clock } from '../../runtime/clock.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import type { RequestRouter } from '../any/request-router.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
-import type { Redirection } from '../questions.ts';
 import type { Services } from '../resp-context.ts';
 import { NodeReaders } from './changed-keys-command.ts';
 import {
@@ -26,7 +25,7 @@ import {
   type ReadKeys,
   type TrackingOptions,
 } from './client-tracking.ts';
-import { type Invalidations, invalidationFrame } from './invalidations.ts';
+import { invalidationFrame, listMessages } from './invalidations.ts';
 import { OtherNodes } from './other-nodes.ts';
 import { Redirects } from './redirects.ts';
 import { TrackedKeys } from './tracked-keys.ts';
@@ -64,7 +63,7 @@ export class Tracking {
   #others: OtherNodes | undefined;
   /** Changes that other nodes have reported since the last check. */
   #reported: string[] = [];
-  readonly #unsent = new UnsentChanges<Subscriber>();
+  readonly #unsent = new UnsentChanges<Subscriber>(serverLimits.unsentChangesMax);
   readonly #redirects: Redirects;
   #timer: NodeJS.Timeout | undefined;
   /** Clients that wait for the first answers of the other nodes. */
@@ -80,10 +79,7 @@ export class Tracking {
       () => context.keyBytesMax() - this.#prefixes.bytes - this.#queuedBytes,
     );
     this.#changed = new ChangedKeys(context.engine.arena);
-    this.#redirects = new Redirects({
-      ask: context.ask,
-      takeRedirection: (who) => this.#takeRedirection(who),
-    });
+    this.#redirects = new Redirects(context.ask);
   }
 
   /** Lets clients on the port `any` cache keys of all nodes. */
@@ -344,43 +340,17 @@ export class Tracking {
   sendTo(who: Subscriber): void {
     const { tracking, protocol } = who.client;
     if (tracking === undefined || !this.#unsent.has(who)) return;
-    const isRedirected = tracking.options.redirect !== 0;
-    const mustWait = who.hasMissingReplies || (isRedirected && this.#redirects.isSending);
-    if (mustWait && this.#unsent.isShort) this.#unsent.addAllKeys(who);
-    if (who.hasMissingReplies) return;
-    if (isRedirected) {
-      this.#redirects.addClient(who);
+    if (who.hasMissingReplies) {
+      if (this.#unsent.isShort) this.#unsent.addAllKeys(who);
       return;
     }
-    const messages = this.#takeMessages(who, tracking);
-    // In RESP2, the client could not distinguish the message from a reply.
-    if (protocol === 3) who.push(invalidationFrame(messages, 3));
-  }
-
-  /** The client can have sent further commands while it waited for its turn. */
-  #takeRedirection(who: Subscriber): Redirection | undefined {
-    const { tracking, user } = who.client;
-    if (tracking === undefined || !this.#unsent.has(who) || who.hasMissingReplies) return undefined;
-    const target = tracking.options.redirect;
-    if (target === 0) return undefined;
-    return { target, user: user.name, messages: this.#takeMessages(who, tracking) };
-  }
-
-  #takeMessages(who: Subscriber, tracking: ClientTracking): Invalidations {
     tracking.notifications++;
     const changes = this.#unsent.takeChanges(who) ?? 'all';
-    if (changes === 'all') return undefined;
-    return listMessages(changes, tracking.options.mode === 'broadcast');
+    if (tracking.options.redirect !== 0) {
+      this.#redirects.addChanges(who, changes);
+    } else if (protocol === 3) {
+      // In RESP2, the client could not distinguish the message from a reply.
+      who.push(invalidationFrame(listMessages(changes, tracking.options), 3));
+    }
   }
-}
-
-/**
- * A key that has changed several times occurs twice. Some clients ignore the first message after their own write. Without
- * the second name, they would miss the write of another client.
- *
- * As in Redis, only a broadcast has several keys in one message. Other clients rely on that.
- */
-function listMessages(changes: ReadonlyMap<string, boolean>, isBroadcast: boolean): Invalidations {
-  const keys = [...changes].flatMap(([key, isRepeated]) => (isRepeated ? [key, key] : key));
-  return isBroadcast ? [keys] : keys.map((key) => [key]);
 }

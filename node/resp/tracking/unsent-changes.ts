@@ -5,7 +5,7 @@
 import { serverLimits } from '../../runtime/limits.ts';
 
 /** The keys that a client must drop, and whether each has changed several times. `all`: any key can have changed. */
-type Changes = ReadonlyMap<string, boolean> | 'all';
+export type Changes = ReadonlyMap<string, boolean> | 'all';
 
 interface Names {
   readonly keys: Map<string, boolean>;
@@ -17,7 +17,13 @@ const entryBytes = 64;
 
 export class UnsentChanges<Client> {
   readonly #clients = new Map<Client, Names | 'all'>();
+  readonly #keysMax: number;
   #bytes = 0;
+
+  /** `keysMax`: how many names one client can have. */
+  constructor(keysMax: number) {
+    this.#keysMax = keysMax;
+  }
 
   /** Memory of the names of all clients. */
   get bytes(): number {
@@ -33,19 +39,19 @@ export class UnsentChanges<Client> {
     return this.#clients.has(client);
   }
 
-  /** Returns the clients that have changes now. */
+  /** Returns the clients that have changes now, in the order of their first change. */
   listClients(): Client[] {
     return [...this.#clients.keys()];
   }
 
   addKey(client: Client, key: string): void {
-    const { hashedNameBytesMax, unsentChangesMax, unsentChangesBytesMax } = serverLimits;
+    const { hashedNameBytesMax, unsentChangesBytesMax } = serverLimits;
     const names = this.#clients.get(client) ?? { keys: new Map<string, boolean>(), bytes: 0 };
     if (names === 'all') return;
     const bytes = entryBytes + key.length;
     const hasRoom =
       key.length <= hashedNameBytesMax &&
-      names.keys.size < unsentChangesMax &&
+      names.keys.size < this.#keysMax &&
       this.#bytes + bytes <= unsentChangesBytesMax;
     if (!hasRoom) {
       this.addAllKeys(client);
@@ -59,8 +65,21 @@ export class UnsentChanges<Client> {
     this.#clients.set(client, names);
   }
 
+  /** Adds the result of `takeChanges` of another table. */
+  addChanges(client: Client, changes: Changes): void {
+    if (changes === 'all') {
+      this.addAllKeys(client);
+      return;
+    }
+    for (const [key, isRepeated] of changes) {
+      this.addKey(client, key);
+      if (isRepeated) this.addKey(client, key);
+    }
+  }
+
   addAllKeys(client: Client): void {
-    this.takeChanges(client);
+    const names = this.#clients.get(client);
+    if (typeof names === 'object') this.#bytes -= names.bytes;
     this.#clients.set(client, 'all');
   }
 
