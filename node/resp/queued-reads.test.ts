@@ -70,7 +70,8 @@ describe('reads that wait behind a long search', () => {
           return read(...given);
         };
       engine.scan = slowDown(engine.scan.bind(engine));
-      pubsub.interest.names = slowDown(pubsub.interest.names.bind(pubsub.interest));
+      const { interest } = pubsub;
+      interest.listPresentNames = slowDown(interest.listPresentNames.bind(interest));
       served.endSearches();
       for (const client of clients) expect(await client.line()).to.equal('*0');
       expect(steps.most).to.be.within(1, 2);

@@ -65,18 +65,19 @@ describe('publish/subscribe on one node', () => {
   it('lists no channels that began during the search, so that its reply is bounded', () =>
     withClient(async (client, { port, services }) => {
       await using listener = await RawClient.connect(port);
-      const name = (index: number): string => `${index}`.padEnd(16_000, 'a').concat('b');
-      await readReply(listener.command('SUBSCRIBE', name(0)));
+      await readReply(listener.command('SUBSCRIBE', 'first'));
       const { interest } = services.pubsub;
-      const turn = services.time.nextTurn.bind(services.time);
-      let turns = 0;
-      services.time.nextTurn = () => {
-        if (++turns < 5) interest.change(0, { kind: 'channel', name: name(turns), by: 1 });
-        return turn();
+      const listNames = interest.listPresentNames.bind(interest);
+      let added = 0;
+      // Each name that the search finds is followed by a new subscription.
+      interest.listPresentNames = function* (kind) {
+        for (const found of listNames(kind)) {
+          if (added < 4) interest.change(0, { kind, name: `later-${++added}`, by: 1 });
+          yield found;
+        }
       };
-      const names = await runCommand(client, 'PUBSUB', 'CHANNELS', `*${'a'.repeat(2000)}b*`);
-      expect(turns).to.be.above(0);
-      expect(names).to.have.length(1);
+      expect(await runCommand(client, 'PUBSUB', 'CHANNELS')).to.deep.equal(['first']);
+      expect(added).to.equal(1);
     }));
 
   it('refuses subscriptions with names that would make each search slow', () =>
