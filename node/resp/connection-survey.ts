@@ -1,5 +1,5 @@
 /**
- * Lists or closes connections of one thread. Works in slices, because there may be tens of
+ * Lists, notifies or closes connections of one thread. Works in slices, because there may be tens of
  * thousands.
  */
 import type { ClientTime } from '../runtime/client-time.ts';

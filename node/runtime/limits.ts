@@ -119,7 +119,7 @@ export const serverLimits = {
   trackedNamesBytesMax: 256 * kibibyte,
   /** Memory of cached names above their bound, until the thread forgets the oldest. One read can add at most as much. */
   trackedExcessBytesMax: 512 * kibibyte,
-  /** Above that, a read first forgets so much more than necessary: about 500 names. Smaller: more searches for the oldest. */
+  /** Extra memory that a read frees above that excess: about 500 names. Smaller: more searches for the oldest. */
   forgottenBytesSlice: 128 * kibibyte,
   /** The part of the memory for cached names that all open transactions can use. Larger: they displace more keys. */
   trackedQueuedShare: 1 / 2,
@@ -134,7 +134,7 @@ export const serverLimits = {
   unsentChangesMax: 1000,
   /** Memory of these keys for all clients of a thread. Smaller: clients that wait for replies drop their caches more often. */
   unsentChangesBytesMax: 4096 * kibibyte,
-  /** Changed keys of one client with REDIRECT that wait for the other threads. All such clients have that memory once more. */
+  /** Changed keys of one client with REDIRECT that wait for the other threads. Their table has its own `unsentChangesBytesMax`. */
   redirectedChangesMax: 8192,
   /** The thread sends the names when it has gathered so many. One slice for 100 clients with BCAST could fill all their memory. */
   gatheredChangesBytesMax: 1024 * kibibyte,

@@ -18,7 +18,7 @@ export class Redirects {
     this.#ask = ask;
   }
 
-  /** Sends the changes now, or when the client's turn comes. It must have the replies with the older values. */
+  /** Sends the changes now, or when the client's turn comes. Call this only when the client has all its replies. */
   addChanges(who: Subscriber, changes: Changes): void {
     this.#waiting.addChanges(who, changes);
     if (!this.#isSending) void this.#sendBatches();
