@@ -1,4 +1,5 @@
 /** Imports a cluster of local processes into itself, as after a forgotten change of RDB_ADDRESSES. */
+import { setTimeout as wait } from 'node:timers/promises';
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
@@ -6,6 +7,11 @@ import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import { exitCodes } from '../cli/exit-codes.ts';
 import { ImportTarget } from './testing/import-target.ts';
+
+/** A local cluster is ready when its Leases name the leaders. Its node reads them a moment later. */
+async function waitForLeaders({ redis }: ImportTarget): Promise<void> {
+  while (!String(await redis.call('CLUSTER', 'INFO')).includes('cluster_state:ok')) await wait(10);
+}
 
 describe('an import whose source is the cluster itself', function () {
   this.timeout(60_000);
@@ -16,6 +22,7 @@ describe('an import whose source is the cluster itself', function () {
     const node = ports[0] as NodePorts;
     await using target = await ImportTarget.connect(node);
     await target.redis.call('SET', 'key', 'value');
+    await waitForLeaders(target);
     const { code, err } = await target.rdb(['import', `redis://127.0.0.1:${node.any}`, '--flush']);
     expect(String(await target.redis.call('GET', 'key'))).to.equal('value');
     expect(err).to.contain('the source is this cluster itself');
@@ -32,6 +39,7 @@ describe('an import whose source is the cluster itself', function () {
     await using _cluster = await startLocalCluster({ ports: [node], settings });
     await using target = await ImportTarget.connect(node);
     await target.redis.call('SET', 'key', 'value');
+    await waitForLeaders(target);
     const { err } = await target.rdb(['import', `redis://127.0.0.1:${spare.any}`, '--flush']);
     expect(String(await target.redis.call('GET', 'key'))).to.equal('value');
     expect(err).to.contain('the source is this cluster itself');
