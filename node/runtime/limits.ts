@@ -242,6 +242,8 @@ export const serverLimits = {
   /** Channels whose matching patterns a thread remembers, and the length of their names. */
   matchedChannelsKept: 1024,
   matchedChannelBytesMax: 256,
+  /** Matching patterns of all these channels together: less than 1 MiB. Smaller: a thread matches more often. */
+  matchedPatternsKept: 65_536,
   /** Time between checks for slow readers, slow senders and lingering connections. */
   tickMs: 250,
   /**

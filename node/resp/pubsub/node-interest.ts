@@ -51,6 +51,8 @@ export class NodeInterest {
   readonly #patterns = new Map<string, Pattern>();
   /** The patterns that match a channel, for channels with recent messages. */
   readonly #matches = new Map<string, Matches>();
+  /** Number of patterns in all of `#matches`. */
+  #matchedPatterns = 0;
 
   /** `onMatched` gets the work of each match with the patterns, also of one that took too long. */
   constructor(threads: number, onMatched: (steps: number) => void) {
@@ -66,7 +68,7 @@ export class NodeInterest {
     listeners.total += by;
     if (listeners.total > 0) return;
     table.delete(name);
-    if (kind === 'pattern') this.#matches.clear();
+    if (kind === 'pattern') this.#forgetMatches();
   }
 
   #add(kind: SubscriptionKind, name: string): Listeners {
@@ -78,7 +80,7 @@ export class NodeInterest {
     }
     const pattern = { ...listeners, name, glob: new Glob(Buffer.from(name, 'latin1')) };
     this.#patterns.set(name, pattern);
-    this.#matches.clear();
+    this.#forgetMatches();
     return pattern;
   }
 
@@ -143,10 +145,24 @@ export class NodeInterest {
     const known = this.#matches.get(channel);
     if (known !== undefined) return known;
     const found = this.#matchPatterns(Buffer.from(channel, 'latin1'));
-    if (!found.isComplete) return found;
-    if (this.#matches.size >= serverLimits.matchedChannelsKept) this.#matches.clear();
-    if (channel.length <= serverLimits.matchedChannelBytesMax) this.#matches.set(channel, found);
+    if (found.isComplete) this.#rememberMatches(channel, found);
     return found;
+  }
+
+  #rememberMatches(channel: string, matches: Matches): void {
+    const { matchedChannelBytesMax, matchedChannelsKept, matchedPatternsKept } = serverLimits;
+    if (channel.length > matchedChannelBytesMax) return;
+    const isFull =
+      this.#matches.size >= matchedChannelsKept ||
+      this.#matchedPatterns + matches.patterns.length > matchedPatternsKept;
+    if (isFull) this.#forgetMatches();
+    this.#matches.set(channel, matches);
+    this.#matchedPatterns += matches.patterns.length;
+  }
+
+  #forgetMatches(): void {
+    this.#matches.clear();
+    this.#matchedPatterns = 0;
   }
 
   /** All patterns get equal shares of the steps, so that slow ones can't take the messages of others away. */
