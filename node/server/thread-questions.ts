@@ -16,8 +16,11 @@ export class ThreadQuestions {
   /**
    * Sends a question to all threads. Only one is sent at a time, because an answer describes every
    * connection, and many answers would fill the memory.
+   *
+   * Invalidations don't wait, because any client can fill this queue. `Redirects` sends only one batch at a time.
    */
   askThreads(question: Question): Promise<readonly Answer[]> {
+    if (question.kind === 'invalidate') return this.#askNow(question);
     const answers = this.#last.then(() => this.#askNow(question));
     this.#last = answers.then(() => undefined);
     return answers;
