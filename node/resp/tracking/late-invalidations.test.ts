@@ -202,6 +202,20 @@ describe('the invalidations of a client', () => {
     expect(await thread.awaitMessage(victim.messages, 50)).to.include('victim-2');
   });
 
+  it('become a null when the thread is far behind because it sends to many clients', async () => {
+    using thread = makeThread({ stepsOfTurn: 10_000, turnMs: 100 });
+    for (let count = 0; count < 1000; count++) {
+      await thread.addClient({ mode: 'broadcast', prefixes: ['popular'] });
+    }
+    const victim = await thread.addClient(victimOptions);
+    // Each slice of changes has a message for all other clients, which takes four turns.
+    for (let slice = 0; slice < 20; slice++) {
+      for (const name of ['popular', ...makeNames(511)]) thread.write(name);
+    }
+    thread.write('victim');
+    expect(await thread.awaitMessage(victim.messages, 40)).to.equal(dropAll);
+  });
+
   it('keep their names under steady writes that the thread can follow', async () => {
     using thread = makeThread({ stepsOfTurn: 5, turnMs: 100 });
     const victim = await thread.addClient(victimOptions);

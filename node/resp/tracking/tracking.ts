@@ -257,12 +257,16 @@ export class Tracking {
       const { keys, isIncomplete } = this.#changed.read(changedKeysSlice);
       if (isIncomplete) this.#dropAll();
       const changes = [...keys, ...this.#reported.splice(0)];
-      if (!(await this.#addChanges(changes, caughtUpMs + changesLateMs))) {
+      const deadlineMs = caughtUpMs + changesLateMs;
+      const hasReadAll = keys.length < changedKeysSlice;
+      // Sending can take all the time. Then `#addChanges` never waits, and doesn't look at the clock.
+      const isLate = !hasReadAll && readMs > deadlineMs;
+      if (isLate || !(await this.#addChanges(changes, deadlineMs))) {
         this.#changed.skipUnread();
         this.#reported = [];
         this.#dropAll();
         caughtUpMs = clock.monotonicMs();
-      } else if (keys.length < changedKeysSlice) caughtUpMs = readMs;
+      } else if (hasReadAll) caughtUpMs = readMs;
       await this.#sendAll();
       if (keys.length === 0 && !isIncomplete && this.#reported.length === 0) return;
     }
