@@ -216,6 +216,18 @@ describe('the invalidations of a client', () => {
     expect(await thread.awaitMessage(victim.messages, 40)).to.equal(dropAll);
   });
 
+  it('do not wait for clients that miss replies', async () => {
+    using thread = makeThread({ stepsOfTurn: 10_000 });
+    for (let count = 0; count < 3000; count++) {
+      const { who } = await thread.addClient();
+      Object.assign(who, { hasMissingReplies: true });
+      thread.tracking.expectWrites(who, 'many');
+    }
+    const victim = await thread.addClient(victimOptions);
+    thread.write('victim');
+    expect(await thread.awaitMessage(victim.messages, 5)).to.include('victim');
+  });
+
   it('keep their names under steady writes that the thread can follow', async () => {
     using thread = makeThread({ stepsOfTurn: 5, turnMs: 100 });
     const victim = await thread.addClient(victimOptions);

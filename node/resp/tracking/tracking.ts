@@ -335,7 +335,7 @@ export class Tracking {
         await time.nextTurn();
         writes = 0;
       }
-      writes++;
+      if (!who.hasMissingReplies) writes++;
       this.sendTo(who);
     }
   }
