@@ -134,6 +134,8 @@ export const serverLimits = {
   unsentChangesMax: 1000,
   /** Memory of these keys for all clients of a thread. Smaller: clients that wait for replies drop their caches more often. */
   unsentChangesBytesMax: 4096 * kibibyte,
+  /** Above this part of that memory, clients that wait for replies give up their names. Larger: less room for the others. */
+  stalledChangesShare: 1 / 2,
   /** Changed keys of one client with REDIRECT that wait for the other threads. Their table has its own `unsentChangesBytesMax`. */
   redirectedChangesMax: 8192,
   /** The thread sends the names when it has gathered so many. One slice for 100 clients with BCAST could fill all their memory. */

@@ -32,7 +32,7 @@ export class UnsentChanges<Client> {
 
   /** Whether so much memory is in use that clients which can't get their names now should give them up. */
   get isShort(): boolean {
-    return this.#bytes > serverLimits.unsentChangesBytesMax / 2;
+    return this.#bytes > serverLimits.unsentChangesBytesMax * serverLimits.stalledChangesShare;
   }
 
   has(client: Client): boolean {
