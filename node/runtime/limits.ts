@@ -138,6 +138,10 @@ export const serverLimits = {
   stalledChangesShare: 1 / 2,
   /** Changed keys of one client with REDIRECT that wait for the other threads. Their table has its own `unsentChangesBytesMax`. */
   redirectedChangesMax: 8192,
+  /** Clients with REDIRECT in one batch for the other threads. Their targets can need as many writes: about 2 ms. */
+  redirectBatchClientsMax: 200,
+  /** With so many names, a batch accepts no further client. Each thread gets a copy of it. */
+  redirectBatchNamesMax: 1000,
   /** The thread sends the names when it has gathered so many. One slice for 100 clients with BCAST could fill all their memory. */
   gatheredChangesBytesMax: 1024 * kibibyte,
   /** Changed keys that are compared with the cached ones in one slice: about 0.2 ms. */

@@ -49,11 +49,11 @@ export class Redirects {
 
   /** Each thread gets a copy of a batch, so it has few clients and names. */
   #takeBatch(): Map<Subscriber, Redirection> {
-    const { pushWritesMax, unsentChangesMax } = serverLimits;
+    const { redirectBatchClientsMax, redirectBatchNamesMax } = serverLimits;
     const batch = new Map<Subscriber, Redirection>();
     let names = 0;
     for (const who of this.#waiting.listClients()) {
-      if (batch.size >= pushWritesMax || names >= unsentChangesMax) break;
+      if (batch.size >= redirectBatchClientsMax || names >= redirectBatchNamesMax) break;
       const changes = this.#waiting.takeChanges(who) ?? 'all';
       const { tracking, user } = who.client;
       if (tracking === undefined) continue;
