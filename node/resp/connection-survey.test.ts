@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
-import { answerQuestion, deliverRedirections, type SurveyContext } from './connection-survey.ts';
+import { answerQuestion, type SurveyContext } from './connection-survey.ts';
 import type { RespConnection } from './resp-connection.ts';
 
 /** Returns connections of a thread that has time for one of them in each turn. */
@@ -25,18 +25,6 @@ function makeThread(count: number) {
 }
 
 describe('a survey of connections', () => {
-  it('finds the targets of redirected invalidations without a search', async () => {
-    const { connections, thread, context } = makeThread(1000);
-    const redirections = [
-      { target: 1001, user: 'app', messages: undefined },
-      { target: 700, user: 'app', messages: undefined },
-      { target: 700, user: 'other', messages: undefined },
-    ];
-    const { delivered } = await deliverRedirections(connections, redirections, context.time);
-    expect(delivered).to.deep.equal([1]);
-    expect(thread.turns).to.be.at.most(2);
-  });
-
   it('ends although a client connects in each turn', async () => {
     const { connections, addConnection, thread, context } = makeThread(3);
     thread.onTurn = () => {

@@ -19,7 +19,7 @@ import { ClientPlaces } from './client-places.ts';
 import { Client } from './client-state.ts';
 import { sentinelUser } from './commands/sentinel-port.ts';
 import { ConnectionDrain } from './connection-drain.ts';
-import { answerQuestion, deliverRedirections } from './connection-survey.ts';
+import { answerQuestion } from './connection-survey.ts';
 import { Dispatcher } from './dispatch.ts';
 import { InputAllowance } from './input-allowance.ts';
 import { InputBacklogs } from './input-backlogs.ts';
@@ -39,6 +39,7 @@ import type { ExternalPorts, RespOptions, Times } from './resp-server-options.ts
 import { SlowSenders } from './slow-senders.ts';
 import { SpoolMemory } from './spool-memory.ts';
 import { limitStrangerRecords } from './stranger-records.ts';
+import { deliverRedirections } from './tracking/deliver-redirections.ts';
 import { UnsentReplies } from './unsent-replies.ts';
 import { WaitingClients } from './waiting-clients.ts';
 import { cutOffWaitingInput } from './waiting-input.ts';
