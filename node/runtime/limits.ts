@@ -140,8 +140,8 @@ export const serverLimits = {
   redirectedChangesMax: 8192,
   /** Clients with REDIRECT in one batch for the other threads. Their targets can need as many writes: about 2 ms. */
   redirectBatchClientsMax: 200,
-  /** With so many names, a batch accepts no further client. Each thread gets a copy of it. */
-  redirectBatchNamesMax: 1000,
+  /** Memory of the names in such a batch: about 2,700 short ones. Each thread gets a copy. Smaller: more dropped caches. */
+  redirectBatchBytesMax: 256 * kibibyte,
   /** The thread sends the names when it has gathered so many. One slice for 100 clients with BCAST could fill all their memory. */
   gatheredChangesBytesMax: 1024 * kibibyte,
   /** Changed keys that are compared with the cached ones in one slice: about 0.2 ms. */

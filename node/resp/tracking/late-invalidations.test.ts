@@ -171,6 +171,27 @@ describe('the invalidations of a client', () => {
     expect(JSON.stringify(questions).match(/name-\d+/g)).to.deep.equal(names);
   });
 
+  it('are redirected in short batches, because each thread gets a copy', async () => {
+    using thread = makeThread({ keyBytesMax: 2 ** 24 });
+    const answers = Promise.withResolvers<Answer[]>();
+    const batches: string[] = [];
+    thread.threads.ask = (question) => {
+      batches.push(JSON.stringify(question));
+      return answers.promise;
+    };
+    const { who } = await thread.addClient({ redirect: 99 });
+    const names = makeNames(240).map((name) => name.padEnd(16_000));
+    for (const name of [...names, ...names]) {
+      thread.tracking.rememberReads(who, [name]);
+      thread.tracking.expectWrites(who, [name]);
+      thread.tracking.sendTo(who);
+    }
+    answers.resolve([]);
+    await nextTurn();
+    expect(Math.max(...batches.map(({ length }) => length))).to.be.below(2 ** 20);
+    expect(batches.join('').match(/name-\d+/g)).to.have.length(2 * names.length);
+  });
+
   it('report no broken redirect after the client has ended that redirect', async () => {
     using thread = makeThread();
     const { who, messages } = await thread.addClient({ redirect: 99 });

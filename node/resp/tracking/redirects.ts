@@ -49,23 +49,24 @@ export class Redirects {
 
   /** Each thread gets a copy of a batch, so it has few clients and names. */
   #takeBatch(): Map<Subscriber, Redirection> {
-    const { redirectBatchClientsMax, redirectBatchNamesMax } = serverLimits;
+    const waiting = this.#waiting;
     const batch = new Map<Subscriber, Redirection>();
-    let names = 0;
-    for (const who of this.#waiting.listClients()) {
-      if (batch.size >= redirectBatchClientsMax || names >= redirectBatchNamesMax) break;
-      const changes = this.#waiting.takeChanges(who) ?? 'all';
-      const { tracking, user } = who.client;
+    let roomBytes: number = serverLimits.redirectBatchBytesMax;
+    for (const who of waiting.listClients()) {
+      if (batch.size >= serverLimits.redirectBatchClientsMax || roomBytes <= 0) break;
+      const { tracking, user, protocol } = who.client;
       if (tracking === undefined) continue;
-      const messages = listMessages(changes, tracking.options);
-      const target = tracking.options.redirect;
-      if (target === 0) {
+      const { options } = tracking;
+      if (options.redirect === 0) {
         // The client has ended its redirect meanwhile, and kept its cache.
-        if (who.client.protocol === 3) who.push(invalidationFrame(messages, 3));
+        const messages = listMessages(waiting.takeChanges(who) ?? 'all', options);
+        if (protocol === 3) who.push(invalidationFrame(messages, 3));
         continue;
       }
-      batch.set(who, { target, user: user.name, messages });
-      names += changes === 'all' ? 0 : changes.size;
+      const bytesBefore = waiting.bytes;
+      const messages = listMessages(waiting.takeOldestChanges(who, roomBytes) ?? 'all', options);
+      roomBytes -= bytesBefore - waiting.bytes;
+      batch.set(who, { target: options.redirect, user: user.name, messages });
     }
     return batch;
   }

@@ -91,4 +91,23 @@ export class UnsentChanges<Client> {
     this.#bytes -= names.bytes;
     return names.keys;
   }
+
+  /** Like `takeChanges`, but stops when the names have reached `bytesMax` of memory. The rest waits behind all other clients. */
+  takeOldestChanges(client: Client, bytesMax: number): Changes | undefined {
+    const names = this.#clients.get(client);
+    if (typeof names !== 'object' || names.bytes <= bytesMax) return this.takeChanges(client);
+    const oldest = new Map<string, boolean>();
+    let bytes = 0;
+    for (const [key, isRepeated] of names.keys) {
+      if (bytes >= bytesMax) break;
+      oldest.set(key, isRepeated);
+      names.keys.delete(key);
+      bytes += entryBytes + key.length;
+    }
+    names.bytes -= bytes;
+    this.#bytes -= bytes;
+    this.#clients.delete(client);
+    if (names.keys.size > 0) this.#clients.set(client, names);
+    return oldest;
+  }
 }
