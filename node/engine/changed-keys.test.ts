@@ -97,6 +97,15 @@ describe('changed keys', () => {
     expect(reader.read(100)).to.deep.equal({ keys: ['a'], isIncomplete: false });
   });
 
+  it('have no names from a ring that was overwritten, however long they are', () => {
+    const harness = makeHarness();
+    const reader = new ChangedKeys(harness.arena);
+    reader.listen();
+    for (let count = 0; count < 200; count++) run(harness, ['SET', 'k'.repeat(65_000), '']);
+    const { keys, isIncomplete } = reader.read(4096);
+    expect({ names: keys.length, isIncomplete }).to.deep.equal({ names: 0, isIncomplete: true });
+  });
+
   it('can be those of another node after the end of a leadership', () => {
     const { arena, engine } = makeHarness();
     const reader = new ChangedKeys(arena);

@@ -118,7 +118,10 @@ export class ChangedKeys {
     for (; step < rings && keys.length < keysMax; step++) {
       const thread = (this.#nextThread + step) % rings;
       const position = this.#positions[thread] as Position;
+      const earlierKeys = keys.length;
       if (this.#readRing(thread, position, keys, keysMax)) continue;
+      // Overwritten names can consist of any bytes of the ring.
+      keys.length = earlierKeys;
       this.#skipAll(thread, position);
       isIncomplete = true;
     }
@@ -135,14 +138,17 @@ export class ChangedKeys {
     position.at = this.#field(thread, 'end');
   }
 
-  /** Returns false if the thread has overwritten keys that were not read yet. */
+  /** Returns false if the thread has overwritten keys that were not read yet. It never goes around the ring twice. */
   #readRing(thread: number, position: Position, keys: string[], keysMax: number): boolean {
     const end = this.#field(thread, 'end');
     if (position.lost !== this.#field(thread, 'lost')) return false;
     const first = position.at;
     if (first === end) return true;
+    const unreadBytes = (end - first) >>> 0;
+    if (unreadBytes > ringBytes) return false;
     const address = this.#field(thread, 'unit') * unitBytes;
-    while (position.at !== end && keys.length < keysMax) {
+    // The length of an overwritten name can lead beyond the end.
+    while ((position.at - first) >>> 0 < unreadBytes && keys.length < keysMax) {
       const start = position.at % ringBytes;
       const length = this.#words[(address + start) / 4] as number;
       if (length === jump) {
