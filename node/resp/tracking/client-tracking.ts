@@ -106,7 +106,10 @@ export class ClientTracking {
   }
 
   get #isCached(): boolean {
-    return this.options.mode === 'opt-in' ? this.isCachingSet : !this.isCachingSet;
+    const { mode } = this.options;
+    if (mode === 'opt-in') return this.isCachingSet;
+    // The flag can remain from an earlier mode.
+    return mode !== 'opt-out' || !this.isCachingSet;
   }
 }
 

@@ -195,6 +195,20 @@ describe('CLIENT TRACKING', () => {
       expect(await readReply(tracker)).to.deep.equal(invalidated('b'));
     }));
 
+  for (const [mode, choice] of [
+    ['OPTIN', 'YES'],
+    ['OPTOUT', 'NO'],
+  ] as const) {
+    it(`reports all reads after the end of ${mode}, also behind CLIENT CACHING ${choice}`, () =>
+      withTracker([mode], async (tracker, writer) => {
+        tracker.command('CLIENT', 'CACHING', choice).command('CLIENT', 'TRACKING', 'ON');
+        tracker.command('GET', 'a').command('GET', 'b');
+        for (let reply = 0; reply < 4; reply++) await readReply(tracker);
+        for (const key of ['a', 'b']) await runCommand(writer, 'SET', key, '1');
+        expect(await readReply(tracker)).to.deep.equal(invalidated('a'));
+      }));
+  }
+
   it('with BCAST, reports all changed keys with the prefixes', () =>
     withTracker(['BCAST', 'PREFIX', 'user:', 'PREFIX', 'x'], async (tracker, writer) => {
       for (const key of ['user', 'other', 'user:1']) await runCommand(writer, 'SET', key, '1');
