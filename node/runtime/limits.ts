@@ -109,6 +109,8 @@ export const serverLimits = {
    */
   changedKeysWaitMs: 500,
   changedKeysOfNode: 4096,
+  /** Length of the names from other nodes that wait for their check. Above it, the clients drop their whole caches. */
+  reportedChangesBytesMax: 1024 * kibibyte,
   /** After this time without a question, a node stops to record changed keys for another one. */
   changedKeysForgetMs: 10_000,
   /** Time until a node that gave no answer is asked for changed keys again. Clients cache values for this time only. */

@@ -4,6 +4,8 @@ import { describe, it } from 'mocha';
 import { frame, makeHarness, run } from '../../engine/testing/engine-harness.ts';
 import type { ClientTime } from '../../runtime/client-time.ts';
 import { serverLimits } from '../../runtime/limits.ts';
+import type { ClientRequest } from '../any/client-request.ts';
+import type { RequestRouter } from '../any/request-router.ts';
 import type { Subscriber } from '../pubsub/subscriptions.ts';
 import type { Answer, Question } from '../questions.ts';
 import type { TrackingOptions } from './client-tracking.ts';
@@ -307,6 +309,24 @@ describe('the invalidations of a client', () => {
     thread.tracking.rememberReads(who, ['victim']);
     thread.write('victim');
     expect(await thread.awaitMessage(messages, 500)).to.equal(dropAll);
+  });
+
+  it('do not pile up if another node reports long names faster than the thread checks them', async () => {
+    using thread = makeThread({ stepsOfTurn: 0 });
+    const victim = await thread.addClient(victimOptions);
+    const name = Buffer.alloc(4 + 65_000, 'k');
+    name.writeUInt32LE(65_000);
+    const head = Buffer.from(`$${1 + 3 * name.length}\r\n\0`);
+    const reply = Buffer.concat([head, name, name, name, Buffer.from('\r\n')]);
+    thread.tracking.followNodes({
+      otherNodes: () => ['other'],
+      release: () => {},
+      send: ({ onReplies }: ClientRequest) => setImmediate(() => onReplies(reply)),
+    } as unknown as RequestRouter);
+    Object.assign(victim.who, { isDirect: false });
+    await thread.tracking.start(victim.who, { ...defaultOptions, ...victimOptions });
+    for (let turn = 0; turn < 100; turn++) await nextTurn();
+    expect(victim.messages).to.include(dropAll);
   });
 
   it('keep no long lists for clients that miss replies, and so remain names for others', async () => {

@@ -28,6 +28,7 @@ import {
 import { invalidationFrame, listMessages } from './invalidations.ts';
 import { OtherNodes } from './other-nodes.ts';
 import { Redirects } from './redirects.ts';
+import { ReportedChanges } from './reported-changes.ts';
 import { TrackedKeys } from './tracked-keys.ts';
 import { TrackedPrefixes } from './tracked-prefixes.ts';
 import { UnsentChanges } from './unsent-changes.ts';
@@ -61,8 +62,7 @@ export class Tracking {
   readonly readers = new NodeReaders();
   /** Only the thread with the port `any` asks other nodes. */
   #others: OtherNodes | undefined;
-  /** Changes that other nodes have reported since the last check. */
-  #reported: string[] = [];
+  readonly #reported = new ReportedChanges();
   readonly #unsent = new UnsentChanges<Subscriber>(serverLimits.unsentChangesMax);
   readonly #redirects: Redirects;
   #timer: NodeJS.Timeout | undefined;
@@ -88,10 +88,10 @@ export class Tracking {
       router,
       onChanges: ({ keys, isIncomplete }) => {
         // This thread needs longer for the changes than the other nodes.
-        const isLate = this.#reported.length > serverLimits.changedKeysOfNode;
+        const isLate = this.#reported.isFull;
         if (isIncomplete || isLate) this.#dropAll();
-        if (isLate) this.#reported = [];
-        this.#reported.push(...keys);
+        if (isLate) this.#reported.clear();
+        this.#reported.addKeys(keys);
         this.#check();
       },
     });
@@ -156,7 +156,7 @@ export class Tracking {
     this.#changed.close();
     this.#others?.close();
     this.#keys.clear();
-    this.#reported = [];
+    this.#reported.clear();
   }
 
   /** The client can cache these keys after its next command. Call it before the command runs. */
@@ -256,19 +256,19 @@ export class Tracking {
       const readMs = clock.monotonicMs();
       const { keys, isIncomplete } = this.#changed.read(changedKeysSlice);
       if (isIncomplete) this.#dropAll();
-      const changes = [...keys, ...this.#reported.splice(0)];
+      const changes = [...keys, ...this.#reported.takeKeys()];
       const deadlineMs = caughtUpMs + changesLateMs;
       const hasReadAll = keys.length < changedKeysSlice;
       // Sending can take all the time. Then `#addChanges` never waits, and doesn't look at the clock.
       const isLate = !hasReadAll && readMs > deadlineMs;
       if (isLate || !(await this.#addChanges(changes, deadlineMs))) {
         this.#changed.skipUnread();
-        this.#reported = [];
+        this.#reported.clear();
         this.#dropAll();
         caughtUpMs = clock.monotonicMs();
       } else if (hasReadAll) caughtUpMs = readMs;
       await this.#sendAll();
-      if (keys.length === 0 && !isIncomplete && this.#reported.length === 0) return;
+      if (keys.length === 0 && !isIncomplete && this.#reported.isEmpty) return;
     }
   }
 
