@@ -7,7 +7,12 @@ import { hash } from 'node:crypto';
 import { isLaterLease } from '@r-db/proto/lease-order.ts';
 import { type Member, memberText } from '@r-db/proto/leases.ts';
 import { setBounded } from './bounded-map.ts';
-import { annotationOf, type Pod } from './kubernetes-objects.ts';
+import {
+  annotationOf,
+  controllerOf,
+  type KubernetesObject,
+  type Pod,
+} from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
 import { MoveProgress } from './move-progress.ts';
 import { annotations } from './object-names.ts';
@@ -38,6 +43,9 @@ export interface FailedRemoval {
   readonly message: string;
 }
 
+/** The kubelet begins the message of a pod in this way if it refuses to start it. */
+const rejectionPrefix = 'Pod was rejected: ';
+
 export class ObservationHistory {
   readonly moves = new MoveProgress();
   readonly operations = new OperationAverages();
@@ -47,6 +55,7 @@ export class ObservationHistory {
   readonly #podOfMember = new Map<string, string>();
   readonly #hasPodEnded = new Map<string, true>();
   readonly #evictions = new Map<string, string>();
+  readonly #rejections = new Map<string, string>();
   readonly #claimedEnds = new Map<string, true>();
   readonly #firstNoticedMs = new Map<string, number>();
   readonly #states = new Map<string, { readonly state: string; readonly sinceMs: number }>();
@@ -77,11 +86,21 @@ export class ObservationHistory {
   recordPod(pod: Pod): void {
     const { uid } = pod.metadata;
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
+    const ownName = `${controllerOf(pod)?.uid}/${pod.metadata.name}`;
+    if (pod.status?.phase === 'Running') this.#rejections.delete(ownName);
     if (!wasEvicted(pod)) return;
     const message = pod.status?.message ?? 'the Events of its pod have the reason';
     // Copy the slice, because V8 would otherwise keep the whole message in memory.
     const start = structuredClone(message.slice(0, limits.evictionMessageCharactersMax).trim());
     setBounded(this.#evictions, evictionKeyOf(pod), start);
+    if (start.startsWith(rejectionPrefix)) {
+      setBounded(this.#rejections, ownName, start.slice(rejectionPrefix.length));
+    }
+  }
+
+  /** Returns why the kubelet has rejected a pod of this StatefulSet, unless a later one with its name has run. */
+  findRejection(statefulSet: KubernetesObject, podName: string): string | undefined {
+    return this.#rejections.get(`${statefulSet.metadata.uid}/${podName}`);
   }
 
   /** Returns the kubelet's message if it has evicted a pod with the same name and template. */

@@ -236,6 +236,29 @@ describe('the reason why a node is not ready', () => {
     );
   });
 
+  it('is the rejection by the kubelet, although each pod only exists for a moment', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    const cause = 'forbidden sysctl: "net.core.somaxconn" not allowlisted';
+    const degradedAfter = async (status?: object): Promise<string | undefined> => {
+      world.kubernetes.removePod('demo-2');
+      if (status !== undefined) {
+        world.kubernetes.act();
+        setStatus('demo-2', status);
+      }
+      await world.reconcile();
+      return world.condition('Degraded')?.message;
+    };
+    const rejected = { phase: 'Failed', message: `Pod was rejected: ${cause}` };
+    for (const status of [rejected, undefined, { phase: 'Pending' }]) {
+      expect(await degradedAfter(status)).to.equal(
+        `demo-2: the kubelet rejects its pods: ${cause}`,
+      );
+    }
+    await world.settle();
+    expect(await degradedAfter({ phase: 'Pending' })).to.equal('No fault is known.');
+  });
+
   it('is no mount that failed before the node started', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();

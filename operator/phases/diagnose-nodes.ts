@@ -24,6 +24,7 @@ import {
   type NodeFault,
   podFault,
   runningSinceMs,
+  waitingSinceMs,
 } from '../plan/pod-health.ts';
 import { neededNodes } from '../plan/remaining-nodes.ts';
 import { startPatienceMs } from '../plan/start-progress.ts';
@@ -41,8 +42,23 @@ export async function diagnoseNodes(context: Context): Promise<void> {
     const fault = await explainPod(context, pod);
     if (fault !== undefined) findings.nodeFaults.set(name, fault);
   });
+  explainRejectedPods(context);
   findLastingFaults(context);
   if (missing.length > 0 && !cluster.spec.paused) await retryPodCreation(context);
+}
+
+/** The StatefulSet replaces a pod that the kubelet rejects at once. So no pod gets old enough to have a fault. */
+function explainRejectedPods(context: Context): void {
+  const { observed, tools, findings, nowMs } = context;
+  if (observed.statefulSet === undefined || isHibernating(context)) return;
+  for (const { name, pod } of neededNodes(observed)) {
+    const rejection = tools.history.findRejection(observed.statefulSet, name);
+    if (rejection === undefined || findings.nodeFaults.has(name)) continue;
+    // An older pod was admitted, and may only need time for its image.
+    if (pod !== undefined && nowMs - waitingSinceMs(pod) >= limits.podStartMs) continue;
+    const text = `the kubelet rejects its pods: ${rejection}`;
+    findings.nodeFaults.set(name, { reason: 'NodesUnhealthy', text });
+  }
 }
 
 /** Scripts continue as soon as Progressing is false, so a fault that passes must not count. */
