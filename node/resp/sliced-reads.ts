@@ -6,6 +6,8 @@ export class SlicedReads {
   readonly keyLists: OneAtATime;
   readonly channelLists: OneAtATime;
   readonly clientLists: OneAtATime;
+  /** Further SCANs whose patterns need several turns for long keys. */
+  readonly slowScans: OneAtATime;
   /** The SCANs that are collecting a page of full length. */
   readonly fullScans = new Set<object>();
 
@@ -13,10 +15,12 @@ export class SlicedReads {
     this.keyLists = new OneAtATime(time);
     this.channelLists = new OneAtATime(time);
     this.clientLists = new OneAtATime(time);
+    this.slowScans = new OneAtATime(time);
   }
 
   /** Called at every tick. Reads of closed connections can fill the forwarding room, and then no new read arrives to end them. */
   endAbandoned(): void {
-    for (const queue of [this.keyLists, this.channelLists, this.clientLists]) queue.endAbandoned();
+    const queues = [this.keyLists, this.channelLists, this.clientLists, this.slowScans];
+    for (const queue of queues) queue.endAbandoned();
   }
 }

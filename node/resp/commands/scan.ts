@@ -2,7 +2,7 @@ import { Glob } from '../../engine/glob.ts';
 import { engineLimits } from '../../engine/limits.ts';
 import { cellOfCursor, cursorOfCell } from '../../engine/scan-cursor.ts';
 import type { CellRange } from '../../engine/shard-functions.ts';
-import type { ScanOptions } from '../../engine/shard-scanner.ts';
+import type { ScanOptions, ScanResult } from '../../engine/shard-scanner.ts';
 import type { ValueType } from '../../engine/value-types.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { matchingEntries } from '../../runtime/scan-match.ts';
@@ -47,7 +47,7 @@ export const scan: ServerCommand = {
   name: 'SCAN',
   arity: -2,
   run: async (call) => {
-    const { arguments: given, connection, services, reply } = call;
+    const { arguments: given, reply } = call;
     const cursor = parseCursor(given[1]);
     if (cursor === undefined) {
       return reply.error('ERR invalid cursor');
@@ -56,24 +56,7 @@ export const scan: ServerCommand = {
     if ('error' in options) {
       return reply.error(options.error);
     }
-    const isGone = () => connection.isClosed;
-    const { engine } = services;
-    const { fullScans } = services.reads;
-    const { database } = connection.client;
-    // A page can have any length, so a SCAN need not wait for the memory of others.
-    if (fullScans.size < serverLimits.fullScansMax) fullScans.add(call);
-    const bytesMax = fullScans.has(call) ? serverLimits.scanBytesMax : serverLimits.shortScanBytes;
-    const found = await coverSplits(call, () => {
-      const ranges = coveredShards(call)
-        .map((shard) => ({ shard, ...engine.cellsOf(shard) }))
-        .sort((a, b) => a.first - b.first);
-      const endCursor = endCursorOf(call, ranges);
-      return collect(
-        { ...services, isGone, database },
-        { cursor, ranges, endCursor, options, bytesMax },
-      );
-    });
-    fullScans.delete(call);
+    const found = await collectPage(call, cursor, options);
     if (found === undefined) {
       return reply.error('TRYAGAIN The shard that the cursor is in is busy, try again later');
     }
@@ -83,6 +66,41 @@ export const scan: ServerCommand = {
   },
 };
 
+interface Page {
+  readonly cursor: bigint;
+  readonly keys: readonly Uint8Array[];
+}
+
+/** Like `collect`, within the memory that the SCANs of a thread share. */
+async function collectPage(
+  call: Call,
+  cursor: bigint,
+  options: Options,
+): Promise<Page | undefined> {
+  const { connection, services } = call;
+  const { fullScans, slowScans } = services.reads;
+  const isGone = () => connection.isClosed;
+  const { database } = connection.client;
+  // A page can have any length, so a SCAN need not wait for the memory of others.
+  if (fullScans.size < serverLimits.fullScansMax) fullScans.add(call);
+  const bytesMax = fullScans.has(call) ? serverLimits.scanBytesMax : serverLimits.shortScanBytes;
+  const collectShards = (keepsLongKeys: boolean) =>
+    coverSplits(call, () => {
+      const ranges = coveredShards(call)
+        .map((shard) => ({ shard, ...services.engine.cellsOf(shard) }))
+        .sort((a, b) => a.first - b.first);
+      const endCursor = endCursorOf(call, ranges);
+      return collect(
+        { ...services, isGone, database },
+        { cursor, ranges, endCursor, options, bytesMax, keepsLongKeys },
+      );
+    });
+  let page = await collectShards(fullScans.has(call));
+  fullScans.delete(call);
+  while (page === 'long-keys') page = await slowScans.run(() => collectShards(true), isGone);
+  return page;
+}
+
 interface Scan {
   readonly cursor: bigint;
   readonly ranges: readonly LedRange[];
@@ -91,6 +109,8 @@ interface Scan {
   readonly options: Options;
   /** The page ends when its keys have this length. */
   readonly bytesMax: number;
+  /** Whether it can keep keys of more than `shortScanBytes` while their match takes several turns. */
+  readonly keepsLongKeys: boolean;
 }
 
 /** A scan of a single shard continues with the next one, which another node can lead. */
@@ -104,12 +124,12 @@ function endCursorOf({ connection }: Call, ranges: readonly LedRange[]): bigint 
 
 /**
  * Returns keys from the cursor on; undefined: a shard could not be read within the time that a
- * command may wait, or the client has gone.
+ * command may wait, or the client has gone. `long-keys`: it needs `keepsLongKeys`.
  */
 async function collect(
   services: Scanned,
-  { cursor: from, ranges, endCursor, options, bytesMax }: Scan,
-): Promise<{ readonly cursor: bigint; readonly keys: readonly Uint8Array[] } | undefined> {
+  { cursor: from, ranges, endCursor, options, bytesMax, keepsLongKeys }: Scan,
+): Promise<Page | 'long-keys' | undefined> {
   const { engine, clock, database, time } = services;
   const deadlineMs = clock.monotonicMs() + services.settings().promiseMilliseconds;
   const keys: Uint8Array[] = [];
@@ -150,6 +170,7 @@ async function collect(
       await engine.waitForShard(shard, Math.ceil(waitMs));
       continue;
     }
+    if (!keepsLongKeys && hasLongUndecidedKeys(part)) return 'long-keys';
     for (const { key } of await matchingEntries(part.entries, options.match, services)) {
       keys.push(key);
       bytes += key.length;
@@ -169,6 +190,12 @@ async function collect(
     }
   }
   return { cursor: endCursor, keys };
+}
+
+/** The engine exceeds the length of a short page if a single key, or a group of keys, is longer. */
+function hasLongUndecidedKeys({ entries }: ScanResult): boolean {
+  const bytes = entries.reduce((sum, { key }) => sum + key.length, 0);
+  return bytes > serverLimits.shortScanBytes && entries.some(({ undecided }) => undecided);
 }
 
 /** Returns the index of the range that contains a cursor, or else of the next one. */

@@ -128,6 +128,18 @@ describe('reads that work in slices', () => {
     expect(found.size).to.equal(4000);
   });
 
+  it('SCAN keeps long keys for few clients at a time, while a pattern needs many turns', async () => {
+    await using served = await serveSlowly();
+    const { services, turns } = served;
+    const entry = { key: Buffer.alloc(65_000, 'a'), type: 'string', undecided: true } as const;
+    services.engine.scan = () => ({ status: 'ok', cursor: 0n, looked: 1, entries: [entry] });
+    const pages = await Promise.all(
+      Array.from({ length: 20 }, () => served.runRead('SCAN 0 MATCH *aaaaaaaaaaaaaaaab*')),
+    );
+    expect(turns.waitingMax).to.be.at.most(serverLimits.fullScansMax + 1);
+    expect(new Set(pages)).to.deep.equal(new Set(['*2\r\n$1\r\n0\r\n*0\r\n']));
+  });
+
   it('COMMAND INFO describes all names, but rejects a reply that repetitions make long', () =>
     withClient(async (client) => {
       const names = (await runCommand(client, 'COMMAND', 'LIST')) as string[];
