@@ -4,6 +4,7 @@
  */
 import { serverLimits } from '../runtime/limits.ts';
 import type { InputAllowance } from './input-allowance.ts';
+import { reportLimits } from './pubsub/limits.ts';
 import type { RespConnection } from './resp-connection.ts';
 
 const searches: ReadonlySet<string> = new Set(['KEYS', 'SCAN', 'PUBSUB', 'CONFIG']);
@@ -27,8 +28,16 @@ export function reserveSearchArguments(
 ): (() => void) | undefined {
   const isLong = bytes > serverLimits.waitingShortBytes;
   if (!isLong || !canWaitForHours(name)) return releaseNothing;
-  if (!allowance.takeQueued('heap', bytes, true)) return undefined;
-  return () => allowance.releaseQueued('heap', bytes);
+  const heldBytes = bytes + estimateCompiledPattern(name, bytes);
+  if (!allowance.takeQueued('heap', heldBytes, true)) return undefined;
+  return () => allowance.releaseQueued('heap', heldBytes);
+}
+
+/** Each SCAN keeps its compiled pattern. KEYS and PUBSUB compile theirs one after the other. */
+function estimateCompiledPattern(name: string, argumentBytes: number): number {
+  if (name !== 'SCAN') return 0;
+  const characters = Math.min(argumentBytes, serverLimits.patternBytesMax);
+  return characters * reportLimits.patternBytesOfCharacter;
 }
 
 /** Treats a long search like a command that waits, whose connection can close at once. `name`: upper case. */
