@@ -11,6 +11,8 @@ import {
   annotationOf,
   controllerOf,
   type KubernetesObject,
+  keyOf,
+  type ObjectKey,
   type Pod,
 } from './kubernetes-objects.ts';
 import { limits } from './limits.ts';
@@ -86,21 +88,22 @@ export class ObservationHistory {
   recordPod(pod: Pod): void {
     const { uid } = pod.metadata;
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
-    const ownName = `${controllerOf(pod)?.uid}/${pod.metadata.name}`;
-    if (pod.status?.phase === 'Running') this.#rejections.delete(ownName);
+    const rejectionKey = rejectionKeyOf(keyOf(pod), controllerOf(pod)?.uid);
+    if (pod.status?.phase === 'Running') this.#rejections.delete(rejectionKey);
     if (!wasEvicted(pod)) return;
     const message = pod.status?.message ?? 'the Events of its pod have the reason';
     // Copy the slice, because V8 would otherwise keep the whole message in memory.
     const start = structuredClone(message.slice(0, limits.evictionMessageCharactersMax).trim());
     setBounded(this.#evictions, evictionKeyOf(pod), start);
     if (start.startsWith(rejectionPrefix)) {
-      setBounded(this.#rejections, ownName, start.slice(rejectionPrefix.length));
+      setBounded(this.#rejections, rejectionKey, start.slice(rejectionPrefix.length));
     }
   }
 
   /** Returns why the kubelet has rejected a pod of this StatefulSet, unless a later one with its name has run. */
   findRejection(statefulSet: KubernetesObject, podName: string): string | undefined {
-    return this.#rejections.get(`${statefulSet.metadata.uid}/${podName}`);
+    const pod = { ...keyOf(statefulSet), name: podName };
+    return this.#rejections.get(rejectionKeyOf(pod, statefulSet.metadata.uid));
   }
 
   /** Returns the kubelet's message if it has evicted a pod with the same name and template. */
@@ -320,6 +323,11 @@ function wasEvicted({ metadata, status }: Pod): boolean {
 function evictionKeyOf(pod: Pod): string {
   const { namespace, name } = pod.metadata;
   return hash('sha256', `${namespace}/${name}/${annotationOf(pod, annotations.templateHash)}`);
+}
+
+/** Returns a hash, because a tenant can write any text as the UID of an owner. */
+function rejectionKeyOf({ namespace, name }: ObjectKey, ownerUid: string | undefined): string {
+  return hash('sha256', `${namespace}/${name}/${ownerUid}`);
 }
 
 /**
