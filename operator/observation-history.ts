@@ -89,7 +89,7 @@ export class ObservationHistory {
     const { uid } = pod.metadata;
     if (uid !== undefined && hasEnded(pod)) this.recordEndedPod(uid);
     const rejectionKey = rejectionKeyOf(keyOf(pod), controllerOf(pod)?.uid);
-    if (pod.status?.phase === 'Running') this.#rejections.delete(rejectionKey);
+    if (isAdmitted(pod)) this.#rejections.delete(rejectionKey);
     if (!wasEvicted(pod)) return;
     const message = pod.status?.message ?? 'the Events of its pod have the reason';
     // Copy the slice, because V8 would otherwise keep the whole message in memory.
@@ -100,7 +100,7 @@ export class ObservationHistory {
     }
   }
 
-  /** Returns why the kubelet has rejected a pod of this StatefulSet, unless a later one with its name has run. */
+  /** Returns why the kubelet has rejected a pod of this StatefulSet, unless it has admitted a later one with its name. */
   findRejection(statefulSet: KubernetesObject, podName: string): string | undefined {
     const pod = { ...keyOf(statefulSet), name: podName };
     return this.#rejections.get(rejectionKeyOf(pod, statefulSet.metadata.uid));
@@ -311,6 +311,12 @@ export class ObservationHistory {
   forgetFact(fact: string): void {
     this.#firstNoticedMs.delete(fact);
   }
+}
+
+/** The kubelet only reports the containers of a pending pod after it has admitted that pod. */
+function isAdmitted({ status }: Pod): boolean {
+  const { phase, containerStatuses = [] } = status ?? {};
+  return phase === 'Running' || (phase === 'Pending' && containerStatuses.length > 0);
 }
 
 /** If the node obeys the kubelet's signal in time, its pod has the phase Succeeded, and no reason. */

@@ -259,6 +259,26 @@ describe('the reason why a node is not ready', () => {
     expect(await degradedAfter({ phase: 'Pending' })).to.equal('No fault is known.');
   });
 
+  it('is no rejection after the kubelet has admitted a later pod', async () => {
+    world.create({ replicationFactor: 3 });
+    await world.settle();
+    const containerStatuses = [
+      { name: 'node', state: { waiting: { reason: 'ContainerCreating' } } },
+    ];
+    const degradedAfter = async (status: object): Promise<string | undefined> => {
+      world.kubernetes.removePod('demo-2');
+      world.kubernetes.act();
+      setStatus('demo-2', status);
+      await world.reconcile();
+      return world.condition('Degraded')?.message;
+    };
+    const rejected = { phase: 'Failed', message: 'Pod was rejected: no room', containerStatuses };
+    expect(await degradedAfter(rejected)).to.contain('the kubelet rejects its pods');
+    for (const status of [{ phase: 'Pending', containerStatuses }, { phase: 'Pending' }]) {
+      expect(await degradedAfter(status)).to.equal('No fault is known.');
+    }
+  });
+
   it('is no mount that failed before the node started', async () => {
     world.create({ replicationFactor: 3 });
     await world.settle();
