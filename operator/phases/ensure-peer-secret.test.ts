@@ -77,6 +77,45 @@ describe('the Secret of a cluster', () => {
     expect(readPeerSecret(secret())?.peerKey).to.equal('ff'.repeat(32));
   });
 
+  const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Delete' } as const;
+  for (const [what, spec] of [
+    ['without volumes', {}],
+    ['with volumes', { persistence }],
+  ] as const) {
+    it(`is not lost while the pods of an earlier cluster ${what} end`, async () => {
+      world.kubernetes.graceMs = 30_000;
+      world.editSpec(spec);
+      await world.settle();
+      // Unlike real nodes, fake ones would take the Leases of the next cluster.
+      world.kubernetes.nodesAct = false;
+      world.api.objects.delete(resourceTypes.RDbCluster, world.cluster as never);
+      world.create({ replicationFactor: 3, ...spec });
+      await world.settle();
+      expect(world.reasonOf('Degraded')).to.equal('NoFault');
+      expect(world.reasonOf('Progressing')).to.equal('AwaitingDeletion');
+      expect(world.condition('Progressing')?.message).to.contain('Pod demo-0');
+      expect(world.find(resourceTypes.Secret, 'demo-peers')).to.equal(undefined);
+      expect(world.find(resourceTypes.StatefulSet, 'demo')).to.equal(undefined);
+      world.offsetMs += world.kubernetes.graceMs;
+      world.kubernetes.act();
+      world.kubernetes.nodesAct = true;
+      await world.settle();
+      expect(world.reasonOf('Ready')).to.equal('Ready');
+      expect(world.eventReasons()).not.to.include('SecretLost');
+    });
+  }
+
+  it('is lost if the ending pods belong to the cluster itself', async () => {
+    world.kubernetes.graceMs = 30_000;
+    await world.settle();
+    world.restartOperator();
+    remove();
+    const statefulSet = world.get(resourceTypes.StatefulSet, 'demo');
+    world.api.objects.delete(resourceTypes.StatefulSet, statefulSet as never);
+    await world.reconcile();
+    expect(world.reasonOf('Degraded')).to.equal('SecretLost');
+  });
+
   const damages: readonly [string, Record<string, string>][] = [
     ['without a key', { RDB_HASH_SEED: testSeed }],
     ['with half a key', { RDB_HASH_SEED: testSeed, RDB_PEER_KEY: testKey.slice(32) }],

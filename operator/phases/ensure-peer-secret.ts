@@ -5,11 +5,12 @@
  */
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { checkOwnership, tryWrite } from '../apply-object.ts';
-import { annotationOf, type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
+import { annotationOf, type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
 import { isApiError } from '../object-api.ts';
 import { annotations, objectNames } from '../object-names.ts';
 import { isOwn } from '../observe-cluster.ts';
-import { mayRun, mountsSecret } from '../plan/pod-health.ts';
+import { isNewCluster } from '../plan/current-assignments.ts';
+import { isTerminating, mayRun, mountsSecret } from '../plan/pod-health.ts';
 import type { Context } from '../reconcile-context.ts';
 import { seedOf } from '../specs/config-map.ts';
 import { buildPeerSecret, type PeerSecret, readPeerSecret } from '../specs/peer-secret.ts';
@@ -62,7 +63,9 @@ async function createPeerSecret(
   const before = tools.history.knownPeerSecret(cluster.metadata.uid);
   const secret = before ?? (await newPeerSecret(context, name));
   if (typeof secret === 'string') {
-    findings.lostSecrets.push(secret);
+    const earlierPods = listEarlierPods(context);
+    if (earlierPods.length > 0) findings.beingDeleted.push(...earlierPods);
+    else findings.lostSecrets.push(secret);
     return undefined;
   }
   try {
@@ -83,13 +86,24 @@ async function createPeerSecret(
   }
 }
 
+/** Names the running pods if all are ending, and this cluster has not begun. Then they belong to a deleted one. */
+function listEarlierPods(context: Context): string[] {
+  const { cluster, observed } = context;
+  if (observed.statefulSet !== undefined || !isNewCluster(cluster)) return [];
+  const running = listRunningPods(context);
+  return running.every(isTerminating) ? running.map(({ metadata }) => `Pod ${metadata.name}`) : [];
+}
+
+const listRunningPods = ({ observed }: Context): Pod[] =>
+  observed.nodes.flatMap(({ pod }) => (mayRun(pod) ? [pod] : []));
+
 /** Returns a message for a person if running nodes or volumes would not work with a new Secret. */
 async function newPeerSecret(context: Context, name: string): Promise<PeerSecret | string> {
   const { cluster, observed, tools } = context;
   const onlyInNodes =
     `Secret ${name} is missing, and only running nodes still have its content. They continue to serve, but no ` +
     'node can start. Restore the Secret from one of them, as docs/operations.md describes';
-  const running = observed.nodes.flatMap(({ pod }) => (mayRun(pod) ? [pod] : []));
+  const running = listRunningPods(context);
   if (running.some((pod) => mountsSecret(pod, name))) return onlyInNodes;
   // Clusters of version 0.1 keep their seed in the ConfigMap, with a copy on the StatefulSet.
   const { statefulSet } = observed;
