@@ -166,6 +166,22 @@ describe('rdb import of a file', function () {
     expect(withEndMark.code).to.equal(exitCodes.ok);
   });
 
+  it('does not call a file damaged if its server was receiving slots', async () => {
+    const file = Buffer.from(`VALKEY080\xf3\x28${'a'.repeat(40)}`, 'latin1');
+    const { code, err } = await rdb(['import', '-', '--flush'], [file]);
+    expect(err).to.contain('was receiving slots').and.not.contain('damaged');
+    expect(code).to.equal(exitCodes.failed);
+  });
+
+  it('does not mistake the metadata of a Redis module for slots', async () => {
+    const file = Buffer.from('REDIS0013\xf3\x01', 'latin1');
+    const { code, err } = await rdb(['import', '-', '--flush'], [file]);
+    expect(err)
+      .to.contain('metadata of a module')
+      .and.not.match(/damaged|slots/);
+    expect(code).to.equal(exitCodes.failed);
+  });
+
   it('names the position of damage, and wrong arguments', async () => {
     const cut = await rdb(['import', '-', '--flush'], [file62.subarray(0, 60_000)]);
     expect(cut.err).to.match(/standard input is damaged at byte \d+: .* ends at byte 60000/);

@@ -9,7 +9,7 @@ import { type ImportReport, wrongDatabase } from './import-report.ts';
 import { commandsOf } from './key-commands.ts';
 import { nameOf } from './key-names.ts';
 import { databases } from './limits.ts';
-import { type RdbHandler, readRdb } from './rdb-file.ts';
+import { type RdbHandler, readRdb, UnsupportedDataError } from './rdb-file.ts';
 
 export interface ImportKeysOptions {
   readonly writer: ClusterWriter;
@@ -25,8 +25,8 @@ export interface ImportKeysOptions {
 }
 
 /**
- * Resolves when the cluster has all keys. Rejects with INVALID if the data is damaged, with the
- * position; the keys before it are in the cluster then.
+ * Resolves when the cluster has all keys. Rejects with INVALID if the data is damaged or unsupported,
+ * with the position; the keys before it are in the cluster then.
  */
 export async function importKeys(
   reader: ByteReader,
@@ -64,9 +64,10 @@ export async function importKeys(
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
     await writer.settle();
+    const problem = error instanceof UnsupportedDataError ? "can't be imported" : 'is damaged';
     throw new RdbError(
       'INVALID',
-      `${name} is damaged at byte ${reader.position}: ${error.message}. The ${report.keys} keys before are in the cluster`,
+      `${name} ${problem} at byte ${reader.position}: ${error.message}. The ${report.keys} keys before are in the cluster`,
     );
   }
   await writer.settle();

@@ -26,6 +26,7 @@ export interface RdbHandler {
 }
 
 const opcodes = {
+  /** Redis uses the same number for the metadata that a module attaches to a key. */
   slotImport: 243,
   slotInfo: 244,
   function: 245,
@@ -45,6 +46,11 @@ const headerBytes = 9;
 const checksumVersion = 5;
 /** Versions from this one on belong to Valkey. */
 const valkeyVersion = 80;
+/** The oldest version of Redis that can have metadata of keys. */
+const keyMetadataVersion = 13;
+
+/** The data follows its format, but the import can't continue behind this position. */
+export class UnsupportedDataError extends FormatError {}
 
 /** The problem of each library, because r_db has no functions. */
 export const functionLibrary = 'a library of functions (FCALL)';
@@ -55,7 +61,7 @@ export const laterWrites =
 
 /**
  * Reads everything up to the checksum. The handler gets the cluster's numbers of the databases.
- * Throws FormatError if the data is damaged or ends early.
+ * Throws FormatError if the data is damaged, ends early, or is unsupported.
  */
 export async function readRdb(
   reader: ByteReader,
@@ -109,7 +115,7 @@ export async function readRdb(
         handler.onRefusedData(`data of the module ${await skipModuleData(reader)}`);
         break;
       case opcodes.slotImport:
-        throw new FormatError('the server was receiving slots from another one; save again later');
+        throw explainSlotImport(version);
       default: {
         const key = await readString(reader);
         const common = { database, key, expireAtMs };
@@ -124,6 +130,17 @@ export async function readRdb(
       }
     }
   }
+}
+
+function explainSlotImport(version: number): FormatError {
+  if (version >= valkeyVersion) {
+    return new UnsupportedDataError(
+      'the server was receiving slots from another one. Import a new snapshot after the move has ended',
+    );
+  }
+  return version >= keyMetadataVersion
+    ? new UnsupportedDataError("a key has metadata of a module, which r_db can't read")
+    : new FormatError(`version ${version} of the format has no type ${opcodes.slotImport}`);
 }
 
 /** Whether data follows the checksum. `redis-cli --rdb -` leaves an end mark there, which is no data. */
