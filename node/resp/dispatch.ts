@@ -54,7 +54,7 @@ export class Dispatcher {
     const command =
       (connection.client.isSentinel ? sentinelPortCommands : serverCommands).get(name) ??
       (connection.subscriber === undefined ? nodeCommands.get(name) : undefined);
-    const row = commandNumber(name);
+    const rowIndex = commandNumber(name);
     if (command === undefined) {
       this.#statistics.add('unknownCommands', 1);
       reply.error(unknownCommand(views));
@@ -65,20 +65,20 @@ export class Dispatcher {
       : 'wrong number of arguments';
     if (problem !== undefined) {
       reply.error(`ERR ${problem} for '${name.toLowerCase()}' command`);
-      this.#count(row, reply);
+      this.#count(rowIndex, reply);
       return undefined;
     }
     const releaseArguments = reserveSearchArguments(this.#allowance, name, argumentBytes);
     if (releaseArguments === undefined) {
       reply.error(noRoomForArguments);
-      this.#count(row, reply);
+      this.#count(rowIndex, reply);
       return undefined;
     }
     const heldBytes = command.takesAllNames ? heldBytesOfNames(called) : 0;
     if (heldBytes > 0 && !this.#allowance.takeBytes('heap', heldBytes)) {
       releaseArguments();
       reply.error('ERR there is no room for so many names: send several commands');
-      this.#count(row, reply);
+      this.#count(rowIndex, reply);
       return undefined;
     }
     // The engine's views are gone with its next call; rare and short commands may be copied.
@@ -103,24 +103,24 @@ export class Dispatcher {
       void Promise.resolve(done).then(() => this.#allowance.giveBack('heap', heldBytes));
     }
     if (done === undefined) {
-      this.#count(row, reply);
+      this.#count(rowIndex, reply);
       return undefined;
     }
     // It waits most of the time.
-    if (row < 0) return done;
+    if (rowIndex < 0) return done;
     // Only a command with several slices can be slow.
     const { clock, slowLog } = this.#services;
     const startedMs = clock.monotonicMs();
     return done.then(() => {
-      this.#count(row, reply);
+      this.#count(rowIndex, reply);
       if (command.mostlyWaits === true) return;
       slowLog.add(given, connection.client, clock.monotonicMs() - startedMs);
     });
   }
 
-  #count(row: number, reply: Reply): void {
-    if (row >= 0) {
-      this.#statistics.countCommand(row, reply.failed);
+  #count(rowIndex: number, reply: Reply): void {
+    if (rowIndex >= 0) {
+      this.#statistics.countCommand(rowIndex, reply.failed);
     }
   }
 }
