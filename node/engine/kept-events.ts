@@ -17,6 +17,8 @@ export interface KeyChanges {
   readonly list: readonly KeyChange[];
   /** The memory that they need. */
   readonly bytes: number;
+  /** Further changes whose long names had no room. */
+  readonly dropped: number;
 }
 
 /** Memory of a change, in addition to the name of its key. */
@@ -29,6 +31,7 @@ export class KeptEvents {
   readonly #bytes: Buffer;
   #changes: KeyChange[] = [];
   #keyBytes = 0;
+  #dropped = 0;
 
   constructor(memory: WebAssembly.Memory) {
     this.#bytes = Buffer.from(memory.buffer);
@@ -37,6 +40,11 @@ export class KeptEvents {
   /** The engine calls this. `length` also contains the number of the database. */
   keepEvent(event: number, address: number, length: number): void {
     const name = this.#bytes.subarray(address, address + (length & lengthMask));
+    const { eventNameBytesShort, eventNamesBytesMax } = engineLimits;
+    if (name.length > eventNameBytesShort && this.#keyBytes + name.length > eventNamesBytesMax) {
+      this.#dropped++;
+      return;
+    }
     const key = name.toString('latin1');
     this.#changes.push({ event, key, database: length >>> engineLimits.keyLengthBits });
     this.#keyBytes += key.length;
@@ -46,8 +54,10 @@ export class KeptEvents {
   takeChanges(): KeyChanges {
     const list = this.#changes;
     const bytes = this.#keyBytes + changeBytes * list.length;
+    const dropped = this.#dropped;
     this.#changes = [];
     this.#keyBytes = 0;
-    return { list, bytes };
+    this.#dropped = 0;
+    return { list, bytes, dropped };
   }
 }

@@ -406,6 +406,12 @@ export const engineLimits = {
    * used from the first such client on.
    */
   changedKeysBytes: 262_144,
+  /**
+   * Names of keys that a thread copies for the events of one commit, before it drops those longer than `eventNameBytesShort`.
+   * Each expired field and each write of a script repeats its key. Smaller: commits of many long names lose events.
+   */
+  eventNamesBytesMax: 4_194_304,
+  eventNameBytesShort: 1024,
   /** Expired records that readers can report before the home thread's next sweep. */
   expiryRingEntries: 1024,
   /**

@@ -178,6 +178,18 @@ describe('keyspace notifications', () => {
       }
     }));
 
+  it('drop long names that one commit repeats too often, and keep the events of other keys', () =>
+    withClient(async (client, served) => {
+      await using listener = await listen(client, served.port, 'E$');
+      const script =
+        "for i = 1, 200 do redis.call('INCR', KEYS[1]) end redis.call('INCR', KEYS[2])";
+      await runCommand(client, 'EVAL', script, '2', '{t}'.padEnd(65_000, 'k'), '{t}short');
+      let longEvents = 0;
+      while ((await readEvent(listener)) !== 'incrby {t}short') longEvents++;
+      expect(longEvents).to.be.within(1, 70);
+      expect(served.statistics.sum('droppedMessages')).to.equal(200 - longEvents);
+    }));
+
   it('reach all clients of their node, and those of other nodes on the port any', async () => {
     await using served = await serveAny(2, { shards: 2 });
     const [one, other] = served.nodes as [Served, Served];

@@ -238,7 +238,8 @@ export class PubSub {
    * Counts changes whose events will be published soon like messages that wait for delivery. Returns false if there are far
    * too many. Then the events are lost.
    */
-  reserve({ list, bytes }: KeyChanges): boolean {
+  reserve({ list, bytes, dropped }: KeyChanges): boolean {
+    this.#row?.add('droppedMessages', dropped);
     if (this.#isOverloaded) {
       this.#row?.add('droppedMessages', list.length);
       return false;
