@@ -1,6 +1,7 @@
 /** Commands for many keys on the port `direct`, while a shard starts, moves or splits. */
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { serverLimits } from '../../runtime/limits.ts';
 import { runCommand, withClient } from '../../server/testing/expect-replies.ts';
 
 type Served = Parameters<Parameters<typeof withClient>[0]>[1];
@@ -62,6 +63,26 @@ describe('a command for many keys of a node', () => {
     it(`${line} fails if its shard moves meanwhile`, async () => {
       const move = duringScan(({ lead }) => lead(0, false));
       expect(await replyTo(line, move)).to.match(/^Error: TRYAGAIN/);
+    });
+  }
+
+  for (const [line, queue] of [
+    ['KEYS *', 'keyLists'],
+    ['SCAN 0 MATCH a*', 'slowScans'],
+  ] as const) {
+    it(`${line} fails if its shard moves while it waits for other reads`, async () => {
+      const prepare = ({ engine, lead, services: { reads } }: Served): void => {
+        // Only such a SCAN waits.
+        while (reads.fullScans.size < serverLimits.fullScansMax) reads.fullScans.add({});
+        const entry = { key: Buffer.alloc(65_000, 'a'), type: 'string', undecided: true } as const;
+        const scan = engine.scan.bind(engine);
+        engine.scan = (...given) => ({ ...scan(...given), entries: [entry] });
+        reads[queue].run = (task) => {
+          lead(0, false);
+          return task();
+        };
+      };
+      expect(await replyTo(line, prepare)).to.match(/^Error: TRYAGAIN/);
     });
   }
 

@@ -89,6 +89,20 @@ export function coveredShards(call: Call): readonly number[] {
     : [call.services.engine.shardOfSlot(slotOfDatabase(database))];
 }
 
+/**
+ * Returns a function that checks whether a shard has left this node since this call. A read that
+ * has waited in a queue must then fail, because `coveredShards` would omit that shard without an error.
+ */
+export function watchShardMoves(call: Call): () => boolean {
+  // Other databases fail in any case.
+  if (call.connection.client.database !== 0) return () => false;
+  // Thousands of reads can wait, so each keeps only one bit for a shard.
+  const encodeShards = () =>
+    coveredShards(call).reduce((bits, shard) => bits | (1n << BigInt(shard)), 0n);
+  const before = encodeShards();
+  return () => (before & ~encodeShards()) !== 0n;
+}
+
 /** Counts the keys of each database in the shards that a command covers. */
 export function countKeys(call: Call): readonly KeyCounts[] {
   const { engine } = call.services;

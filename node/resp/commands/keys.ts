@@ -2,7 +2,13 @@ import { Glob } from '../../engine/glob.ts';
 import { serverLimits } from '../../runtime/limits.ts';
 import { matchingEntries } from '../../runtime/scan-match.ts';
 import { Reply } from '../resp-reply.ts';
-import { type Call, coveredShards, coverSplits, type ServerCommand } from './command.ts';
+import {
+  type Call,
+  coveredShards,
+  coverSplits,
+  type ServerCommand,
+  watchShardMoves,
+} from './command.ts';
 import { busyShard, ShardPatience } from './shard-patience.ts';
 
 /**
@@ -12,11 +18,13 @@ import { busyShard, ShardPatience } from './shard-patience.ts';
 export const keys: ServerCommand = {
   name: 'KEYS',
   arity: 2,
-  run: (call) =>
-    call.services.reads.keyLists.run(
-      () => listKeys(call),
+  run: (call) => {
+    const hasShardMoved = watchShardMoves(call);
+    return call.services.reads.keyLists.run(
+      async () => (hasShardMoved() ? call.reply.error(busyShard) : listKeys(call)),
       () => call.connection.isClosed,
-    ),
+    );
+  },
 };
 
 async function listKeys(call: Call): Promise<void> {

@@ -14,6 +14,7 @@ import {
   parseInteger,
   type ServerCommand,
   shownText,
+  watchShardMoves,
   word,
 } from './command.ts';
 
@@ -95,9 +96,11 @@ async function collectPage(
         { cursor, ranges, endCursor, options, bytesMax, keepsLongKeys },
       );
     });
+  const hasShardMoved = watchShardMoves(call);
+  const collectLater = async () => (hasShardMoved() ? undefined : collectShards(true));
   let page = await collectShards(fullScans.has(call));
   fullScans.delete(call);
-  while (page === 'long-keys') page = await slowScans.run(() => collectShards(true), isGone);
+  while (page === 'long-keys') page = await slowScans.run(collectLater, isGone);
   return page;
 }
 
