@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
+import { addAbortSignal, type Readable } from 'node:stream';
 import { clusterNodeId } from '@r-db/proto/external-addresses.ts';
 import { ByteReader } from '../import/byte-reader.ts';
 import { ClusterWriter, type WriterOptions } from '../import/cluster-writer.ts';
@@ -101,7 +102,7 @@ async function importFile(
   file: string,
   { client, context, report, databaseMap }: Import,
 ): Promise<void> {
-  const reader = new ByteReader(await openFile(file, context));
+  const reader = new ByteReader(addAbortSignal(context.signal, await openFile(file, context)));
   const name = file === '-' ? 'standard input' : file;
   // With --flush, the next step deletes the keys of the cluster.
   await versionOf(reader).catch((error: Error) => {
@@ -243,10 +244,7 @@ function showProgress(run: Import): void {
   }
 }
 
-async function openFile(
-  name: string,
-  { openInput }: CommandContext,
-): Promise<AsyncIterable<Uint8Array>> {
+async function openFile(name: string, { openInput }: CommandContext): Promise<Readable> {
   if (name === '-') return openInput();
   try {
     if ((await stat(name)).isFile()) return createReadStream(name, { highWaterMark: 1024 * 1024 });

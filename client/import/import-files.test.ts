@@ -1,6 +1,8 @@
 /** Imports RDB files of real servers into a cluster of local processes. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { setTimeout as wait } from 'node:timers/promises';
 import type { NodePorts } from '@r-db/node/dev/cluster-ports.ts';
 import { freePorts } from '@r-db/node/dev/free-ports.ts';
 import { type LocalCluster, startLocalCluster } from '@r-db/node/dev/local-cluster.ts';
@@ -181,6 +183,24 @@ describe('rdb import of a file', function () {
       .and.not.match(/damaged|slots/);
     expect(code).to.equal(exitCodes.failed);
   });
+
+  for (const [state, keys] of [
+    ['waits for input', 1],
+    ['has read many keys', 300_000],
+  ] as const) {
+    it(`ends at an interruption while it ${state}`, async () => {
+      await redis.call('SELECT', 0);
+      await redis.call('FLUSHALL');
+      const entries = Array.from({ length: keys }, (_, index) => `\0\x07${1e6 + index}\x01v`);
+      const input = new PassThrough();
+      input.write(`REDIS0011${entries.join('')}`, 'latin1');
+      const running = rdb(['import', '-'], input);
+      while ((await redis.call('DBSIZE')) === 0) await wait(1);
+      target.interrupt();
+      expect((await running).code).to.equal(exitCodes.interrupted);
+      expect(await redis.call('DBSIZE')).to.be.below(250_000);
+    });
+  }
 
   it('names the position of damage, and wrong arguments', async () => {
     const cut = await rdb(['import', '-', '--flush'], [file62.subarray(0, 60_000)]);

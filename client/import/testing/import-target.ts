@@ -7,6 +7,7 @@ export class ImportTarget implements AsyncDisposable {
   readonly #grpcPort: number;
   /** A connection to the port `any`. */
   readonly redis: RedisConnection;
+  #interrupt = new AbortController();
 
   private constructor(grpcPort: number, redis: RedisConnection) {
     this.#grpcPort = grpcPort;
@@ -39,11 +40,17 @@ export class ImportTarget implements AsyncDisposable {
       environment: { RDB_ADDRESSES: `127.0.0.1:${this.#grpcPort}`, ...variables },
       stdout: { write: (text) => out.push(String(text)) },
       stderr: { write: (text) => err.push(String(text)) },
-      openInput: () => Readable.from(input),
-      signal: new AbortController().signal,
+      openInput: () => (input instanceof Readable ? input : Readable.from(input)),
+      signal: this.#interrupt.signal,
       runProgram: async () => 0,
     });
     return { code, out: out.join(''), err: err.join('') };
+  }
+
+  /** Interrupts the running command lines, as Ctrl-C or SIGTERM does. */
+  interrupt(): void {
+    this.#interrupt.abort(new Error('interrupted'));
+    this.#interrupt = new AbortController();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
