@@ -407,10 +407,11 @@ export const engineLimits = {
    */
   changedKeysBytes: 262_144,
   /**
-   * Names of keys that a thread copies for the events of one commit, before it drops those longer than `eventNameBytesShort`.
-   * Each expired field and each write of a script repeats its key. Smaller: commits of many long names lose events.
+   * Names of keys that a thread copies for simultaneous events of all its shards. Then it drops the events of long names.
+   * Each expired field and each write of a script repeats its key. Smaller: more such events are lost.
    */
   eventNamesBytesMax: 4_194_304,
+  /** Names up to this length keep their events, so their memory can exceed that bound. */
   eventNameBytesShort: 1024,
   /** Expired records that readers can report before the home thread's next sweep. */
   expiryRingEntries: 1024,
