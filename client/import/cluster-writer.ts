@@ -24,7 +24,7 @@ export interface WriterOptions {
   readonly access: Access;
   /** Time to connect to a node, in milliseconds. */
   readonly timeoutMs: number;
-  /** Closes the connections at once, and drops the commands that are not sent yet. */
+  /** Its abort closes the connections at once, and drops the commands that are not sent yet. */
   readonly signal: AbortSignal;
   /** Called if the cluster refuses a command because of its key or value. */
   readonly onRefusal: (key: Buffer, reason: string, database: number) => void;
@@ -64,7 +64,7 @@ export class ClusterWriter implements AsyncDisposable {
       shards.map(({ shard, leader = '' }) => [shard, nodes.get(leader) ?? this.#connections]),
     );
     this.#options = options;
-    // Later commands would overwrite the keys that clients write after the end of the import.
+    // After an interruption, clients can write again. Further commands would overwrite their keys.
     for (const { redis } of this.#connections) redis.closeOnAbort(options.signal);
     const ofNodes = [...nodes.values()].map((node) => node.map(({ redis }) => redis));
     this.#pace = new CompressionPace(ofNodes, options.signal);

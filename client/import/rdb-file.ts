@@ -115,7 +115,7 @@ export async function readRdb(
         handler.onRefusedData(`data of the module ${await skipModuleData(reader)}`);
         break;
       case opcodes.slotImport:
-        throw explainSlotImport(version);
+        throw explainSharedOpcode(version);
       default: {
         const key = await readString(reader);
         const common = { database, key, expireAtMs };
@@ -132,7 +132,8 @@ export async function readRdb(
   }
 }
 
-function explainSlotImport(version: number): FormatError {
+/** Valkey and Redis give `opcodes.slotImport` different meanings, and the import supports neither. */
+function explainSharedOpcode(version: number): FormatError {
   if (version >= valkeyVersion) {
     return new UnsupportedDataError(
       'the server was receiving slots from another one. Import a new snapshot after the move has ended',

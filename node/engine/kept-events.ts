@@ -17,7 +17,7 @@ export interface KeyChanges {
   readonly list: readonly KeyChange[];
   /** The memory that they need. */
   readonly bytes: number;
-  /** Further changes whose long names had no room. */
+  /** Number of further changes that were dropped, because their long names had no room. */
   readonly dropped: number;
 }
 
@@ -40,8 +40,9 @@ export class KeptEvents {
   /** The engine calls this. `length` also contains the number of the database. */
   keepEvent(event: number, address: number, length: number): void {
     const name = this.#bytes.subarray(address, address + (length & lengthMask));
-    const { eventNameBytesShort, eventNamesBytesMax } = engineLimits;
-    if (name.length > eventNameBytesShort && this.#keyBytes + name.length > eventNamesBytesMax) {
+    const { shortEventNameBytesMax, eventNamesBytesMax } = engineLimits;
+    const isLong = name.length > shortEventNameBytesMax;
+    if (isLong && this.#keyBytes + name.length > eventNamesBytesMax) {
       this.#dropped++;
       return;
     }

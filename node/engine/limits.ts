@@ -407,12 +407,12 @@ export const engineLimits = {
    */
   changedKeysBytes: 262_144,
   /**
-   * Names of keys that a thread copies for simultaneous events of all its shards. Then it drops the events of long names.
-   * Each expired field and each write of a script repeats its key. Smaller: more such events are lost.
+   * Names of keys that a thread copies for simultaneous events of all its shards. Above it, the thread drops the events of
+   * long names. Each page of expired fields and each write of a script repeats its key. Smaller: more such events are lost.
    */
   eventNamesBytesMax: 4_194_304,
-  /** Names up to this length keep their events, so their memory can exceed that bound. */
-  eventNameBytesShort: 1024,
+  /** Names up to this length keep their events, so their memory can exceed `eventNamesBytesMax`. */
+  shortEventNameBytesMax: 1024,
   /** Expired records that readers can report before the home thread's next sweep. */
   expiryRingEntries: 1024,
   /**

@@ -86,7 +86,7 @@ async function createPeerSecret(
   }
 }
 
-/** Names the running pods if all are ending, and this cluster has not begun. Then they belong to a deleted one. */
+/** Names the pods of a deleted cluster with the same name. They are all ending, and this cluster has created none yet. */
 function listEarlierPods(context: Context): string[] {
   const { cluster, observed } = context;
   if (observed.statefulSet !== undefined || !isNewCluster(cluster)) return [];
