@@ -39,6 +39,17 @@ describe('the replies to a request', () => {
       }
     }));
 
+  it('that are too long only warn of a write if their request has one', () =>
+    withNodes(async (_, client) => {
+      await client.expect(['SET', '{tag}a', value], '+OK\r\n');
+      const read = encode(['MGET', ...Array<string>(100).fill('{tag}a')]);
+      client.send(read);
+      expect(await client.line()).to.match(/bytes: request fewer values/);
+      client.send(Buffer.concat([encode(['INCR', '{tag}']), read]));
+      expect(await client.line()).to.equal(':1');
+      expect(await client.line()).to.match(/bytes, and a write can have happened/);
+    }));
+
   it('are refused once, and not one by one, if a client that does not read has their room', async function () {
     this.timeout(60_000);
     const bounds = { inputBytes: 2 ** 24, outputBytes: 2 ** 22 };

@@ -58,7 +58,7 @@ describe('a write that runs in parts', () => {
   });
 
   it('does not hide a write whose replies were too long behind a refusal', async () => {
-    const tooLong = repliesTooLong.toString().slice(1, -2);
+    const tooLong = repliesTooLong.write.toString().slice(1, -2);
     const errors = { a: refused, b: tooLong };
     expect(await replyTo(errors, 'DEL a b')).to.equal(`Error: ${tooLong}`);
     expect(await replyTo(errors, 'MULTI', 'INCR a', 'INCR b', 'EXEC')).to.equal(

@@ -13,7 +13,7 @@ const earlierAttempt = Buffer.from('-UNKNOWN an earlier attempt can still take e
 
 /** Whether the reply is an error after which the write can have happened. */
 export const isUnknown = (reply: Uint8Array): boolean =>
-  unknown.equals(reply.subarray(0, unknown.length)) || repliesTooLong.equals(reply);
+  unknown.equals(reply.subarray(0, unknown.length)) || repliesTooLong.write.equals(reply);
 
 /** Returns the error of a write whose parts have these replies. Undefined: no part has failed. */
 export function errorOfWrite(replies: readonly Uint8Array[]): Uint8Array | undefined {

@@ -382,9 +382,12 @@ export class RequestExecution implements Parked, Holder {
     const bytes = this.#replyBytes + valueBytes;
     // A long value can be a whole reply, such as that of HMGET.
     const valueBytesMax = Math.max(bytesMax, context.engine.arena.options.valueBytesMax);
-    if (valueBytes > valueBytesMax || (continues && bytes > bytesMax)) return repliesTooLong;
+    const isRead = request.id === undefined;
+    if (valueBytes > valueBytesMax || (continues && bytes > bytesMax)) {
+      return isRead ? repliesTooLong.read : repliesTooLong.write;
+    }
     if (valueBytes > 0 && requester.refusesReplies?.(bytes)) return repliesLost;
-    const growth = { bytes, missingBytes: valueBytes, isRead: request.id === undefined };
+    const growth = { bytes, missingBytes: valueBytes, isRead };
     return context.spare.canGrow(growth) ? undefined : repliesLost;
   }
 

@@ -267,8 +267,9 @@ export class RequestRouter implements Forwarding {
   #acceptReplies(routed: RoutedRequest, replies: Uint8Array): void {
     const { request } = routed;
     if (replies.length <= forwardingLimits.shortReplyBytes) this.#end(routed, replies);
-    else if (this.#hasCollectedTooMuch(request)) this.#fail(routed, repliesTooLong);
-    else if (this.mustAwaitRoom(request, replies.length)) {
+    else if (this.#hasCollectedTooMuch(request)) {
+      this.#fail(routed, request.writes ? repliesTooLong.write : repliesTooLong.read);
+    } else if (this.mustAwaitRoom(request, replies.length)) {
       if (request.writes) routed.kept = this.#kept.keepReplies(replies);
       this.#awaitRoom(routed, replies.length);
     } else {
