@@ -1,10 +1,13 @@
+import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
 import type { Client } from '../rdb-client.ts';
+import { RdbError } from '../rdb-error.ts';
 import { ClusterWriter } from './cluster-writer.ts';
-import { compressionCheckBytes } from './limits.ts';
+import { compressionCheckBytes, connectionsPerNode } from './limits.ts';
 
 type Topology = ReturnType<Client['topology']>;
 
@@ -66,10 +69,48 @@ describe('the writer of imports', () => {
     const written = await writer.settle().catch(({ reason }) => reason);
     expect([flushed, written]).to.deep.equal(['OUTCOME_UNKNOWN', 'OUTCOME_UNKNOWN']);
   });
+
+  it('does not open after an interruption while it waited for a dead node', async () => {
+    const connected = Promise.withResolvers<void>();
+    let connections = 0;
+    await using server = createServer((socket) => {
+      socket.on('error', () => undefined).on('data', () => socket.write('+OK\r\n'));
+      if (++connections === connectionsPerNode) connected.resolve();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const nodes = ['alive', 'dead'].map((name) => ({ name, grpc: name, resp: '127.0.0.1:1' }));
+    const interrupt = new AbortController();
+    const client = {
+      topology: () => ({ shards: [], nodes }),
+      stats: async (address: string) => {
+        if (address === 'alive') return { anyPort: port };
+        await connected.promise;
+        await nextTurn();
+        interrupt.abort(new Error('interrupted'));
+        throw new RdbError('UNAVAILABLE', 'no answer');
+      },
+    } as unknown as Client;
+    const { signal } = interrupt;
+    const options = { access: {}, timeoutMs: 10_000, signal, onRefusal: () => undefined };
+    const opening = ClusterWriter.open(client, options);
+    const failure = await opening.then((writer) => writer[Symbol.asyncDispose](), String);
+    expect(failure).to.equal('Error: interrupted');
+  });
+
+  it('ends its wait for the addresses of nodes at an interruption', async () => {
+    const client = { topology: () => ({ shards: [], nodes: [] }) } as unknown as Client;
+    const signal = AbortSignal.abort(new Error('interrupted'));
+    const options = { access: {}, timeoutMs: 1_000, signal, onRefusal: () => undefined };
+    expect(await ClusterWriter.open(client, options).catch(String)).to.equal('Error: interrupted');
+  });
 });
 
 /** Starts the server as the only node of a cluster. */
-async function openWriter(server: Server): Promise<ClusterWriter> {
+async function openWriter(
+  server: Server,
+  signal = new AbortController().signal,
+): Promise<ClusterWriter> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const node = { name: 'a', grpc: '127.0.0.1:1', resp: `127.0.0.1:${port}` };
@@ -77,7 +118,6 @@ async function openWriter(server: Server): Promise<ClusterWriter> {
     topology: () => ({ shards: [], nodes: [node] }) as unknown as Topology,
     stats: async () => ({ anyPort: port }) as Awaited<ReturnType<Client['stats']>>,
   };
-  const { signal } = new AbortController();
   const options = { access: {}, timeoutMs: 10_000, signal, onRefusal: () => undefined };
   return await ClusterWriter.open(client, options);
 }

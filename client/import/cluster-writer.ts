@@ -74,7 +74,7 @@ export class ClusterWriter implements AsyncDisposable {
     );
   }
 
-  /** Connects to all nodes that answer. Rejects with UNAVAILABLE if none does. */
+  /** Connects to all nodes that answer. Rejects with UNAVAILABLE if none does, or with the reason of the signal. */
   static async open(
     client: Pick<Client, 'topology' | 'stats'>,
     options: WriterOptions,
@@ -101,6 +101,11 @@ export class ClusterWriter implements AsyncDisposable {
         }
       }),
     );
+    // `stats` takes no signal, so the wait for a dead node can outlast an interruption.
+    if (options.signal.aborted) {
+      for (const { redis } of [...nodes.values()].flat()) await redis[Symbol.asyncDispose]();
+      throw options.signal.reason;
+    }
     if (nodes.size > 0) {
       const writer = new ClusterWriter(nodes, topology, options);
       const bytesMax = await writer.#readSetting('proto-max-bulk-len');
@@ -245,5 +250,6 @@ async function findNodes(
     const isComplete = topology.nodes.some(({ grpc, resp }) => grpc && resp);
     if (isComplete || performance.now() > untilMs) return topology;
     await delay(nodesPollMs, signal);
+    signal.throwIfAborted();
   }
 }
