@@ -59,5 +59,6 @@ async function readGenerations(client: Cluster, signal: AbortSignal): Promise<Ma
       );
     }
     await delay(leadersPollMs, signal);
+    signal.throwIfAborted();
   }
 }
