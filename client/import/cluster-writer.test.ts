@@ -98,6 +98,17 @@ describe('the writer of imports', () => {
     expect(failure).to.equal('Error: interrupted');
   });
 
+  it('does not take an interruption for a cluster without evictions', async () => {
+    await using server = createServer((socket) => {
+      socket.on('error', () => undefined).on('data', () => socket.write('+OK\r\n'));
+    });
+    const interrupt = new AbortController();
+    await using writer = await openWriter(server, interrupt.signal);
+    const counting = writer.evictions.countNewEvictions();
+    interrupt.abort(new Error('interrupted'));
+    expect(await counting.catch(String)).to.equal('Error: interrupted');
+  });
+
   it('ends its wait for the addresses of nodes at an interruption', async () => {
     const client = { topology: () => ({ shards: [], nodes: [] }) } as unknown as Client;
     const signal = AbortSignal.abort(new Error('interrupted'));

@@ -70,7 +70,7 @@ export class ClusterWriter implements AsyncDisposable {
     this.#pace = new CompressionPace(ofNodes, options.signal);
     this.evictions = new EvictionCounter(
       ofNodes.flatMap((node) => node.slice(0, 1)),
-      options.timeoutMs,
+      options,
     );
   }
 
