@@ -74,6 +74,8 @@ export const handOverRetryMs = 1_000;
 
 /** Time between two states of `rdb status --watch`. */
 export const statusRefreshMs = 1_000;
+/** Signals within this time count as one. Longer: a person must wait before a second Ctrl-C kills `rdb`. */
+export const repeatedSignalMs = 2_000;
 
 /** Delay before a connection is opened again: minimum and maximum. */
 export const reconnectMsMin = 50;

@@ -3,16 +3,12 @@
 import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { abortOnSignals } from './abort-on-signals.ts';
 import { exitAfterOutput, ignoreClosedOutput } from './exit-after-output.ts';
 import { runCommandLine } from './run-command-line.ts';
 
-const interrupt = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.once(signal, () => interrupt.abort(new Error('interrupted')));
-}
+const interrupt = abortOnSignals(() => new Error('interrupted'));
 ignoreClosedOutput();
-// An import must end the pause of its source, also if its terminal is gone.
-process.on('SIGHUP', () => interrupt.abort(new Error('interrupted')));
 
 process.exitCode = await runCommandLine({
   program: basename(process.argv[1] ?? '').startsWith('kubectl-') ? 'kubectl rdb' : 'rdb',
@@ -21,7 +17,7 @@ process.exitCode = await runCommandLine({
   stdout: process.stdout,
   stderr: process.stderr,
   openInput: () => process.stdin,
-  signal: interrupt.signal,
+  signal: interrupt,
   runProgram,
 });
 await exitAfterOutput();
