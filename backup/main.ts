@@ -1,7 +1,9 @@
 /** `rdb backup`: makes, lists and restores backups of a running cluster. */
 import { writeFile } from 'node:fs/promises';
+import { abortOnSignals } from '@r-db/client/cli/abort-on-signals.ts';
 import { chooseCertificates, chooseLogin } from '@r-db/client/cli/choose-login.ts';
 import { exitAfterOutput, ignoreClosedOutput } from '@r-db/client/cli/exit-after-output.ts';
+import { exitCodes } from '@r-db/client/cli/exit-codes.ts';
 import { printableLines } from '@r-db/client/cli/output.ts';
 import { chooseAddresses, chooseConnectTimeout } from '@r-db/client/cli/run-command-line.ts';
 import { ClusterWriter, type WriterOptions } from '@r-db/client/import/cluster-writer.ts';
@@ -21,10 +23,7 @@ import { deleteOldBackups } from './retention.ts';
 
 type OpenWriter = (onRefusal: WriterOptions['onRefusal']) => Promise<ClusterWriter>;
 
-const stop = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.once(signal, () => stop.abort(new BackupError(`ended by ${signal}`)));
-}
+const signal = abortOnSignals((name) => new BackupError(`ended by ${name}`));
 ignoreClosedOutput();
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 const log = (line: string): boolean => process.stderr.write(`${line}\n`);
@@ -35,7 +34,7 @@ await run().catch((error: unknown) => {
   const isExpected = error instanceof BackupError || error instanceof RdbError;
   if (!isExpected && !(error instanceof Error && 'syscall' in error)) throw error;
   process.stderr.write(`rdb backup: ${printableLines(error.message)}\n`);
-  process.exitCode = 1;
+  process.exitCode = signal.aborted ? exitCodes.interrupted : exitCodes.failed;
 });
 await exitAfterOutput();
 
@@ -49,7 +48,6 @@ async function run(): Promise<void> {
       ...(await chooseLogin(process.env)),
       ...(await chooseCertificates(process.env)),
     };
-    const { signal } = stop;
     const connectTimeoutMs = chooseConnectTimeout(process.env);
     const patience = connectTimeoutMs === undefined ? {} : { connectTimeoutMs };
     await using client = await connect({ ...login, ...patience, addresses, signal });
@@ -75,7 +73,7 @@ async function create(
     client,
     store,
     key,
-    signal: stop.signal,
+    signal,
     onProgress,
     onRetry: (shard, reason) => log(`shard ${shard} will be read again: ${reason}`),
   });
@@ -97,12 +95,11 @@ async function restore(
   { store, key, replaces, backup: named }: BackupArguments,
 ): Promise<void> {
   const backup = named ?? (await newestBackup(store));
-  const checkCluster = await watchGenerations(client, stop.signal);
+  const checkCluster = await watchGenerations(client, signal);
   await using cluster = await openWriter(() => undefined);
   if (!replaces) await requireEmpty(cluster);
   // Earlier evictions don't belong to this restore.
   await cluster.evictions.countNewEvictions();
-  const { signal } = stop;
   const { keys, problems } = await restoreBackup({
     store,
     backup,

@@ -23,8 +23,8 @@ process.exitCode = await runCommandLine({
 await exitAfterOutput();
 
 /**
- * Runs a program of another package in a child process and returns its exit code. The child shares
- * the terminal and gets Ctrl-C itself, so this process waits for its end.
+ * Runs a program of another package in a child process and returns its exit code. This process
+ * forwards signals to the child, and waits for its end.
  */
 async function runProgram(specifier: string, args: readonly string[]): Promise<number> {
   let path: string;
@@ -36,8 +36,9 @@ async function runProgram(specifier: string, args: readonly string[]): Promise<n
     });
   }
   const child = spawn(process.execPath, [path, ...args], { stdio: 'inherit' });
-  process.on('SIGINT', () => undefined);
-  for (const signal of ['SIGTERM', 'SIGHUP'] as const) process.on(signal, () => child.kill(signal));
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => child.kill(signal));
+  }
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('exit', (code, signal) => resolve(code ?? (signal === 'SIGINT' ? 130 : 1)));
