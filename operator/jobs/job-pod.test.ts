@@ -50,6 +50,12 @@ describe('the pods of Jobs', () => {
       const item = volume?.secret?.items?.find(({ key }) => key === 'root.pem');
       expect(file).to.equal(`${mount?.mountPath}/${item?.path}`);
     });
+
+    it(`can be ended by a signal while their program starts: ${kind}`, async () => {
+      start();
+      await world.settle();
+      expect(templates()[0]?.spec?.shareProcessNamespace).to.equal(true);
+    });
   }
 
   it('keep Kubernetes from inserting their secret variables into texts of users', async () => {

@@ -120,6 +120,7 @@ export function buildJobSpec(
       },
       spec: {
         restartPolicy: 'Never',
+        ...settings.pod,
         automountServiceAccountToken: false,
         enableServiceLinks: false,
         securityContext: {

@@ -25,8 +25,8 @@ export interface Delivery {
     readonly fsGroupChangePolicy?: 'OnRootMismatch';
   };
   /**
-   * As the first process of its namespace, a node that still starts would ignore SIGTERM, and end
-   * only after the grace period.
+   * As the first process of its namespace, a program that still starts would ignore SIGTERM, and
+   * end only after the grace period.
    */
   readonly pod: { readonly shareProcessNamespace?: true };
   /**
