@@ -122,6 +122,19 @@ describe('a backup', () => {
     }
   });
 
+  it('deletes its files after an interruption, but does not wait for a silent store', async () => {
+    const client = clientOf(new Map([[0, [0, 8_191]]]), () => undefined);
+    for (const isSilent of [false, true]) {
+      const store = new MemoryStore();
+      if (isSilent) store.list = () => new Promise(() => undefined);
+      const interrupt = new AbortController();
+      const onProgress = () => interrupt.abort(new Error('interrupted'));
+      const creating = createBackup({ client, store, signal: interrupt.signal, onProgress });
+      expect(await creating.catch(String)).to.equal('Error: interrupted');
+      expect(store.objects.size).to.equal(isSilent ? 1 : 0);
+    }
+  });
+
   it('keeps its files after a failure if the store has its manifest', async () => {
     const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
     const store = new MemoryStore();

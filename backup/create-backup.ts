@@ -11,7 +11,7 @@ import { slotCount } from '@r-db/proto/limits.ts';
 import type { BackupStore } from './backup-store.ts';
 import { encrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
-import { attemptsMax, retryMs, shardsAtOnce, turnMsMax } from './limits.ts';
+import { attemptsMax, discardMs, retryMs, shardsAtOnce, turnMsMax } from './limits.ts';
 import {
   fileOfShard,
   type Manifest,
@@ -41,19 +41,24 @@ export interface CreatedBackup {
 
 /** Returns the name of the backup. Throws BackupError or RdbError if it could not be completed. */
 export async function createBackup(options: BackupOptions): Promise<CreatedBackup> {
-  const { store, signal } = options;
+  const { store } = options;
   let start: BackupStart | undefined;
   try {
     start = await reserveName(options);
     return await writeBackup(options, start);
   } catch (error) {
-    // A signal must end the program at once. If the store still fails, a later backup deletes the files.
-    if (start !== undefined && !signal.aborted) {
-      await deleteIncompleteBackup(store, start.name).catch(() => undefined);
-    }
+    if (start !== undefined) await discardBackup(options, start.name);
     if (!(error instanceof Error && 'syscall' in error)) throw error;
     throw new BackupError(`can't write to ${store.name}: ${error.message}`);
   }
+}
+
+/** The next attempt can need the room. If the store still fails, a later backup deletes the files. */
+async function discardBackup({ store, signal }: BackupOptions, backup: string): Promise<void> {
+  const ended = new AbortController();
+  const deleting = deleteIncompleteBackup(store, backup).catch(() => undefined);
+  await (signal.aborted ? Promise.race([deleting, delay(discardMs, ended.signal)]) : deleting);
+  ended.abort();
 }
 
 interface BackupStart {

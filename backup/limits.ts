@@ -31,6 +31,8 @@ export const manifestBytesMax = MiB;
 
 /** An incomplete backup can still be in progress for this time. Then nobody deletes its files. */
 export const incompleteMs = 86_400_000;
+/** Time for an interrupted backup to delete its files. Longer: a silent store delays the end of the program. */
+export const discardMs = 3_000;
 
 /** The longest payload that `RESTORE` accepts by default. `DUMP` can exceed it, because integers become texts. */
 export const payloadBytesMax = engineLimits.listedBytesMax + engineLimits.payloadOverheadBytes;
