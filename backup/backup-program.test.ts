@@ -1,6 +1,6 @@
 /** Runs the commands of `docs/backup.md` for a cluster of local processes. */
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -81,6 +81,15 @@ describe('docs/backup.md', function () {
     const { backup, bytes } = JSON.parse(readFileSync(file, 'utf8'));
     expect((await run('rdb backup list ./results')).out).to.equal(`${backup}\n`);
     expect(bytes).to.be.above(100);
+  });
+
+  it('frees the room of a killed backup before it writes the next one', async () => {
+    const killed = join(folder, 'killed/local-2026-01-01T03-00-00Z');
+    mkdirSync(killed, { recursive: true });
+    writeFileSync(join(killed, 'shard-0.partial'), '');
+    const { out } = await run('rdb backup create ./killed --keep 1');
+    expect(shapeOf(out)).to.equal('deleted NAME\nNAME: SIZE in FOLDER\n');
+    expect(existsSync(killed)).to.equal(false);
   });
 
   it('does not count a refused key as restored', async () => {

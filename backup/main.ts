@@ -19,7 +19,7 @@ import { connectMs } from './limits.ts';
 import { logProgress } from './log-progress.ts';
 import { listBackups, newestBackup } from './manifest.ts';
 import { restoreBackup } from './restore-backup.ts';
-import { deleteOldBackups } from './retention.ts';
+import { deleteAbandonedBackups, deleteOldBackups } from './retention.ts';
 
 type OpenWriter = (onRefusal: WriterOptions['onRefusal']) => Promise<ClusterWriter>;
 
@@ -69,6 +69,12 @@ async function create(
   client: Client,
   { store, key, keep, resultFile }: BackupArguments,
 ): Promise<void> {
+  if (keep !== undefined) {
+    const moment = { cluster: client.topology().cluster, nowMs: Date.now() };
+    // A refused deletion must not prevent the backup. `deleteOldBackups` reports it afterwards.
+    const abandoned = await deleteAbandonedBackups(store, moment).catch(() => []);
+    for (const one of abandoned) print(`deleted ${one}`);
+  }
   const { name, manifest } = await createBackup({
     client,
     store,

@@ -23,23 +23,55 @@ export async function deleteOldBackups(
   const cluster = clusterOf(newest);
   const complete = (await listBackups(store)).filter((name) => clusterOf(name) === cluster);
   const objects = await store.list();
+  const abandoned = findAbandoned(objects, { cluster, nowMs: beginOf(newest) });
+  const earlier = complete.filter((name) => name < newest);
+  const old = [...(await findSurplus(store, earlier, retention)), ...abandoned].sort();
+  await deleteBackups(store, { backups: old, objects });
+  return old;
+}
+
+interface Moment {
+  readonly cluster: string | undefined;
+  /** Milliseconds since 1970. */
+  readonly nowMs: number;
+}
+
+/**
+ * Deletes the incomplete backups of a cluster that began at least a day ago, and returns their names.
+ * Call this before a backup. Otherwise their files could fill the store, and no backup would succeed again.
+ */
+export async function deleteAbandonedBackups(
+  store: BackupStore,
+  moment: Moment,
+): Promise<readonly string[]> {
+  const objects = await store.list();
+  const backups = findAbandoned(objects, moment);
+  await deleteBackups(store, { backups, objects });
+  return backups;
+}
+
+function findAbandoned(objects: readonly string[], { cluster, nowMs }: Moment): readonly string[] {
+  const names = new Set(objects);
   const folders = new Set(objects.map((name) => name.slice(0, name.lastIndexOf('/'))));
-  const incomplete = [...folders].filter(
+  return [...folders].filter(
     (name) =>
       clusterOf(name) === cluster &&
-      !complete.includes(name) &&
-      beginOf(name) <= beginOf(newest) - incompleteMs,
+      !names.has(manifestOf(name)) &&
+      beginOf(name) <= nowMs - incompleteMs,
   );
-  const earlier = complete.filter((name) => name < newest);
-  const old = [...(await findSurplus(store, earlier, retention)), ...incomplete].sort();
-  for (const backup of old) {
+}
+
+async function deleteBackups(
+  store: BackupStore,
+  { backups, objects }: Record<'backups' | 'objects', readonly string[]>,
+): Promise<void> {
+  for (const backup of backups) {
     // Without its manifest, the rest is no backup.
     await store.remove(manifestOf(backup));
     for (const name of objects.filter((one) => one.startsWith(`${backup}/`))) {
       await store.remove(name);
     }
   }
-  return old;
 }
 
 /** Deletes the files of a backup that has failed. It is complete if only the answer for its manifest was lost. */
