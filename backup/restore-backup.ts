@@ -54,7 +54,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredKe
     return await restoreShards({ ...options, openWriter });
   } catch (error) {
     // Most reasons promise that nothing was written.
-    if (hasBegun && (error instanceof RdbError || error instanceof BackupError)) {
+    if (hasBegun && error instanceof Error) {
       error.message += ' (the cluster can already have a part of the backup)';
     }
     throw error;
@@ -62,14 +62,13 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredKe
 }
 
 async function restoreShards(options: RestoreOptions): Promise<RestoredKeys> {
-  const { store, backup, key, signal, onProgress } = options;
+  const { store, backup, key, onProgress } = options;
   const manifest = await readManifest(store, { backup, key });
   await checkFiles(options, manifest);
   const shard = new LoadedShard();
   let keys = 0;
   const problems: Problem[] = [];
   for (const [index, object] of manifest.shards.entries()) {
-    signal.throwIfAborted();
     await loadShard(options, object, shard);
     const written = await writeKeysAgain(options, shard);
     keys += written.keys;
@@ -79,15 +78,14 @@ async function restoreShards(options: RestoreOptions): Promise<RestoredKeys> {
   return { keys, problems };
 }
 
-async function checkFiles({ store, backup, signal }: RestoreOptions, { shards }: Manifest) {
+async function checkFiles(options: RestoreOptions, { shards }: Manifest): Promise<void> {
+  const { store, backup } = options;
   for (const { file, sha256 } of shards) {
-    signal.throwIfAborted();
     const hash = createHash('sha256');
     try {
-      for await (const chunk of store.read(`${backup}/${file}`)) hash.update(chunk);
+      for await (const chunk of readFile(options, file)) hash.update(chunk);
     } catch (error) {
-      if (!(error instanceof MissingObjectError)) throw error;
-      throw damaged(store, { backup, why: `its file ${file} is missing` });
+      throw error instanceof MissingObjectError ? missingFile(options, file) : error;
     }
     if (hash.digest('hex') !== sha256) {
       throw damaged(store, { backup, why: `its file ${file} is damaged` });
@@ -95,19 +93,31 @@ async function checkFiles({ store, backup, signal }: RestoreOptions, { shards }:
   }
 }
 
+async function* readFile(
+  { store, backup, signal }: RestoreOptions,
+  file: string,
+): AsyncGenerator<Uint8Array> {
+  signal.throwIfAborted();
+  for await (const chunk of store.read(`${backup}/${file}`)) {
+    signal.throwIfAborted();
+    yield chunk;
+  }
+}
+
 async function loadShard(
-  { store, backup, key }: RestoreOptions,
+  options: RestoreOptions,
   { file, sha256 }: ShardObject,
   shard: LoadedShard,
 ): Promise<void> {
+  const { store, backup, key, signal } = options;
   const hash = createHash('sha256');
-  async function* readFile(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of store.read(`${backup}/${file}`)) {
+  async function* readAndHash(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of readFile(options, file)) {
       hash.update(chunk);
       yield chunk;
     }
   }
-  const stored = readFile();
+  const stored = readAndHash();
   try {
     await pipeline(
       Readable.from(key === undefined ? stored : decrypt(stored, key), { objectMode: false }),
@@ -117,6 +127,9 @@ async function loadShard(
     // A hostile store can now send another file that was encrypted with the same key.
     if (hash.digest('hex') !== sha256) throw new BackupError('it has changed during the restore');
   } catch (error) {
+    signal.throwIfAborted();
+    // The `--keep` of another backup can delete this one at any time.
+    if (error instanceof MissingObjectError) throw missingFile(options, file);
     const { code, message } = error as NodeJS.ErrnoException;
     // Node.js reports an early end of the file as Z_BUF_ERROR.
     if (!(error instanceof BackupError) && !/^Z(STD)?_/.test(String(code))) throw error;
@@ -148,6 +161,8 @@ async function writeKeysAgain(options: RestoreOptions, shard: LoadedShard): Prom
       );
       return report;
     } catch (error) {
+      // An interruption also closes the connections.
+      signal.throwIfAborted();
       if (!canRepeat(error) || attempt === attemptsMax) throw error;
       if (isOutOfMemory(error)) wholeBytesMax = partBytes;
       await delay(retryMs * attempt, signal);
@@ -188,6 +203,9 @@ async function writeKeys(
   }
   await writer.settle();
 }
+
+const missingFile = ({ store, backup }: RestoreOptions, file: string): BackupError =>
+  damaged(store, { backup, why: `its file ${file} is missing` });
 
 const damaged = (
   { name }: BackupStore,
