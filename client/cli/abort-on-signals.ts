@@ -1,8 +1,10 @@
 import { repeatedSignalMs } from '../limits.ts';
 
+export const interruptingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
 /**
  * Returns a signal that aborts at SIGINT, SIGTERM or SIGHUP. A later SIGINT or SIGTERM kills the
- * process, unless it follows at once: npx and `rdb` forward signals that their child also gets itself.
+ * process, unless it follows at once: npx forwards signals that its child also gets itself.
  */
 export function abortOnSignals(makeReason: (name: NodeJS.Signals) => Error): AbortSignal {
   const interrupt = new AbortController();
@@ -14,6 +16,6 @@ export function abortOnSignals(makeReason: (name: NodeJS.Signals) => Error): Abo
     if (name !== 'SIGHUP') setTimeout(allowKill, repeatedSignalMs).unref();
     interrupt.abort(makeReason(name));
   };
-  process.on('SIGINT', onSignal).on('SIGTERM', onSignal).on('SIGHUP', onSignal);
+  for (const name of interruptingSignals) process.on(name, onSignal);
   return interrupt.signal;
 }

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** The command line tool `rdb`. Installed as `kubectl-rdb`, it is a plugin of kubectl. */
-import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { abortOnSignals } from './abort-on-signals.ts';
+import { abortOnSignals, interruptingSignals } from './abort-on-signals.ts';
 import { exitAfterOutput, ignoreClosedOutput } from './exit-after-output.ts';
+import { exitCodes } from './exit-codes.ts';
 import { runCommandLine } from './run-command-line.ts';
 
 const interrupt = abortOnSignals(() => new Error('interrupted'));
@@ -23,24 +23,21 @@ process.exitCode = await runCommandLine({
 await exitAfterOutput();
 
 /**
- * Runs a program of another package in a child process and returns its exit code. This process
- * forwards signals to the child, and waits for its end.
+ * Runs a program of another package in this process, and returns its exit code. A child process
+ * would outlive a SIGKILL, and its restore would then replace later writes.
  */
 async function runProgram(specifier: string, args: readonly string[]): Promise<number> {
-  let path: string;
+  let url: string;
   try {
-    path = fileURLToPath(import.meta.resolve(specifier));
+    url = import.meta.resolve(specifier);
   } catch (error) {
     throw new Error('this installation lacks this command: run it in the repository of r_db', {
       cause: error,
     });
   }
-  const child = spawn(process.execPath, [path, ...args], { stdio: 'inherit' });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => child.kill(signal));
-  }
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('exit', (code, signal) => resolve(code ?? (signal === 'SIGINT' ? 130 : 1)));
-  });
+  // The program handles signals itself. While it loads, they must end this process.
+  for (const name of interruptingSignals) process.removeAllListeners(name);
+  process.argv = [process.execPath, fileURLToPath(url), ...args];
+  await import(url);
+  return Number(process.exitCode ?? exitCodes.ok);
 }
