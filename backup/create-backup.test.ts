@@ -135,6 +135,23 @@ describe('a backup', () => {
     }
   });
 
+  it('fails if its first files were deleted before its end', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    const store = new MemoryStore();
+    const onProgress = () => store.objects.clear();
+    const failure = await createBackup({ client, store, signal, onProgress }).catch(String);
+    expect(failure).to.match(/^Error: demo-\S+\/shard-0 was deleted from memory during the backup/);
+    expect(store.objects.size).to.equal(0);
+  });
+
+  it('needs no permission to list its store', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    const store = new MemoryStore();
+    store.list = () => Promise.reject(new Error('AccessDenied'));
+    await createBackup({ client, store, signal });
+    expect(store.objects.size).to.equal(2);
+  });
+
   it('keeps its files after a failure if the store has its manifest', async () => {
     const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
     const store = new MemoryStore();

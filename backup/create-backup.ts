@@ -92,12 +92,23 @@ async function writeBackup(
     await writeShards(options, { backup: name, written });
   }
   const shards = withoutOverlaps(written);
+  const files = shards.map(({ file }) => `${name}/${file}`);
+  await requireFiles(store, files);
   const manifest: Manifest = {
     ...{ format: 1, cluster, clusterId, version, startedAt },
     ...{ completedAt: new Date().toISOString(), isEncrypted: key !== undefined, shards },
   };
   await writeManifest(store, { backup: name, manifest, key });
   return { name, manifest };
+}
+
+/** A person who makes room can delete the first files. `--keep` would then prefer this backup to a good one. */
+async function requireFiles(store: BackupStore, files: readonly string[]): Promise<void> {
+  // Without `--keep`, a backup needs no permission to list the store.
+  const objects = new Set(await store.list().catch(() => files));
+  const missing = files.find((file) => !objects.has(file));
+  if (missing === undefined) return;
+  throw new BackupError(`${missing} was deleted from ${store.name} during the backup: repeat it`);
 }
 
 /**
