@@ -86,6 +86,22 @@ describe('a command for many keys of a node', () => {
     });
   }
 
+  for (const [isLed, reply] of [
+    [true, /^a$/],
+    [false, /^Error: TRYAGAIN/],
+  ] as const) {
+    it(`KEYS notices a split during its wait, whose new shard ${isLed ? 'stays' : 'moves'}`, async () => {
+      const prepare = (served: Served): void => {
+        served.services.reads.keyLists.run = (task) => {
+          splitShard(served);
+          served.lead(1, isLed);
+          return task();
+        };
+      };
+      expect(await replyTo('KEYS *', prepare)).to.match(reply);
+    });
+  }
+
   it('DBSIZE waits for a shard that starts', async () => {
     expect(await replyTo('DBSIZE', splitShard)).to.equal('1');
   });

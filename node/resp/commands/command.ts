@@ -90,17 +90,20 @@ export function coveredShards(call: Call): readonly number[] {
 }
 
 /**
- * Returns a function that checks whether a shard has left this node since this call. A read that
- * has waited in a queue must then fail, because `coveredShards` would omit that shard without an error.
+ * Returns a function that checks whether a shard, or a half of a split one, has left this node since this call.
+ * A read that has waited in a queue must then fail, because `coveredShards` would omit those keys without an error.
  */
 export function watchShardMoves(call: Call): () => boolean {
-  // Other databases fail in any case.
-  if (call.connection.client.database !== 0) return () => false;
-  // Thousands of reads can wait, so each keeps only one bit for a shard.
-  const encodeShards = () =>
-    coveredShards(call).reduce((bits, shard) => bits | (1n << BigInt(shard)), 0n);
-  const before = encodeShards();
-  return () => (before & ~encodeShards()) !== 0n;
+  const { client, onlyShard } = call.connection;
+  // Reads of a single shard fail in any case. The port `any` follows its split.
+  if (client.database !== 0 || onlyShard !== undefined) return () => false;
+  // Thousands of reads can wait, so each keeps only one bit for a cell.
+  const encodeCells = () =>
+    coveredShards(call)
+      .map((shard) => call.services.engine.cellsOf(shard))
+      .reduce((bits, { first, end }) => bits | ((1n << BigInt(end)) - (1n << BigInt(first))), 0n);
+  const before = encodeCells();
+  return () => (before & ~encodeCells()) !== 0n;
 }
 
 /** Counts the keys of each database in the shards that a command covers. */
