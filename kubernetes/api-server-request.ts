@@ -5,6 +5,7 @@ import type { Connection } from './api-server-connection.ts';
 import { type BoundedJson, OversizedObject } from './bounded-json.ts';
 import { KubernetesError } from './kubernetes-error.ts';
 import { keepAliveProbeMs, responseBytesMax, retryAfterMsMax } from './limits.ts';
+import { readInSlices } from './read-in-slices.ts';
 import type { Scheduler } from './scheduler.ts';
 
 export interface HttpRequest {
@@ -175,7 +176,7 @@ const explanations = {
 async function textOf(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
+  for await (const chunk of readInSlices(response)) {
     bytes += chunk.length;
     if (bytes > responseBytesMax) throw new Error(`more than ${responseBytesMax} bytes`);
     chunks.push(chunk);
@@ -188,7 +189,7 @@ async function parseBounded(
   response: IncomingMessage,
   parser: BoundedJson,
 ): Promise<unknown> {
-  for await (const chunk of response as AsyncIterable<Buffer>) parser.addChunk(chunk);
+  for await (const chunk of readInSlices(response)) parser.addChunk(chunk);
   const body = parser.finishText();
   if (body !== undefined && !(body instanceof OversizedObject)) return body;
   const problem = body === undefined ? 'empty' : 'too large';

@@ -63,6 +63,9 @@ export const retryAfterMsMax = 30_000;
  */
 export const connectionsMax = 64;
 
+/** Part of a long answer that one turn of the event loop reads. Larger: long answers delay short ones more. */
+export const answerSliceBytes = 64 * 1024;
+
 /** A socket that has waited this long for DNS can fail. Longer: more closed sockets stay in memory during a DNS outage. */
 export const lookupWaitMsMax = 15_000;
 /** Lifetime of a slow answer. It covers the delay between two attempts. Longer: a new address is used later. */
