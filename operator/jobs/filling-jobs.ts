@@ -1,8 +1,11 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { labelNames } from '@r-db/proto/leases.ts';
-import { keyOf } from '../kubernetes-objects.ts';
+import { controllerOf, keyOf, type Pod } from '../kubernetes-objects.ts';
+import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
-import type { Context } from '../reconcile-context.ts';
+import { objectNames } from '../object-names.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { importJobSuffix } from './import-job.ts';
 import { isRunning } from './job-state.ts';
 
 /** True while a restore or an import runs. Its Job can fail if a pod ends. */
@@ -12,4 +15,30 @@ export async function isBeingFilled({ cluster }: Context, view: View): Promise<b
     const component = job.metadata.labels?.[labelNames.component];
     return (component === 'restore' || component === 'import') && isRunning(job);
   });
+}
+
+/**
+ * Returns a reason to wait if the pod of a restore or an import has not ended. It can outlive its Job.
+ * Its old values could replace those of a new Job, and its end could end the pause of the source.
+ */
+export async function findWriterObstacle(
+  { cluster, findings, nowMs }: Context,
+  view: View,
+): Promise<string | undefined> {
+  const { restoreJob } = objectNames(cluster.metadata.name);
+  const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
+  for (const pod of pods) {
+    const { kind, name: job = '' } = controllerOf(pod) ?? {};
+    if (kind !== 'Job' || !(job === restoreJob || job.endsWith(importJobSuffix))) continue;
+    if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') continue;
+    const { name, deletionTimestamp } = pod.metadata;
+    if (deletionTimestamp !== undefined) {
+      // A pod on a lost host stays for ever.
+      const leftMs = Date.parse(deletionTimestamp) + limits.deletedJobPodMs - nowMs;
+      if (leftMs <= 0) continue;
+      requestRecheck(findings, leftMs);
+    }
+    return `Pod ${name} of an earlier Job can still write into the cluster`;
+  }
+  return undefined;
 }

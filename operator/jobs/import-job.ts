@@ -6,6 +6,8 @@ import { buildOwnedObject, ownerReference } from '../specs/owned-object.ts';
 import { buildJobSpec, type JobProgram, resultFile } from './job-pod.ts';
 import type { RDbImport, RDbImportSpec } from './rdbimport.ts';
 
+export const importJobSuffix = '-import';
+
 const fileDirectory = '/import';
 const orderDirectory = '/etc/rdb-import';
 
@@ -25,7 +27,7 @@ export function buildImportJob(
   return buildOwnedObject(cluster, {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    name: `${source.metadata.name}-import`,
+    name: `${source.metadata.name}${importJobSuffix}`,
     component: 'import',
     owner: ownerReference(source),
     body: { spec },

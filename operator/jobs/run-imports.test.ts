@@ -3,6 +3,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { annotationOf } from '../kubernetes-objects.ts';
+import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { World } from '../testing/world.ts';
 import { asImport } from './rdbimport.ts';
@@ -181,6 +182,32 @@ describe('imports', () => {
     expect(world.list(Job)).to.have.length(0);
     expect(conditionOf()?.message).to.equal('The cluster was deleted');
   });
+
+  for (const [end, endPod] of Object.entries({
+    'is gone': () => world.kubernetes.removePod('first-import-abcde'),
+    'stays on a lost host': () => (world.offsetMs += limits.deletedJobPodMs),
+  })) {
+    it(`wait for the pod of a deleted one, until it ${end}`, async () => {
+      world.create();
+      world.createImport({ server }, 'first');
+      await world.settle();
+      world.edit(Pod, 'first-import-abcde', (pod) => ({
+        ...pod,
+        metadata: { ...pod.metadata, finalizers: ['test/still-running'] },
+      }));
+      world.api.objects.delete(RDbImport, world.get(RDbImport, 'first') as never);
+      world.kubernetes.deletePod('first-import-abcde');
+      world.createImport({ server });
+      await world.settle();
+      expect(conditionOf()).to.include({
+        reason: 'Waiting',
+        message: 'Pod first-import-abcde of an earlier Job can still write into the cluster',
+      });
+      endPod();
+      await world.settle();
+      expect(conditionOf()?.reason).to.equal('Copying');
+    });
+  }
 
   it('end with their cluster', async () => {
     world.create();

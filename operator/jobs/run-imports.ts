@@ -19,6 +19,7 @@ import { lacksRestore } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { allNodesServe } from '../plan/serving-copies.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
+import { findWriterObstacle } from './filling-jobs.ts';
 import { adaptImportAdvice } from './import-advice.ts';
 import { buildImportJob } from './import-job.ts';
 import { fileMessages, importCondition } from './import-reasons.ts';
@@ -51,7 +52,7 @@ export async function runImports(context: Context, view: View): Promise<void> {
     const { source, state } = observed;
     const judged =
       state === undefined
-        ? await startImport(context, source, busy)
+        ? await startImport(context, source, { busy, view })
         : await judgeJob(context, observed, state);
     if (state === undefined && judged.job !== undefined) busy ??= source.metadata.name;
     await reportImport(tools, source, judged);
@@ -105,7 +106,7 @@ const progressOf = ({ status = {} }: RDbImport): ImportProgress => {
 async function startImport(
   context: Context,
   source: RDbImport,
-  busy: string | undefined,
+  { busy, view }: { readonly busy: string | undefined; readonly view: View },
 ): Promise<JudgedImport> {
   const { cluster, tools } = context;
   const wanted = buildImportJob(cluster, source, imageOf(context));
@@ -120,7 +121,7 @@ async function startImport(
         : importCondition('Imported', lastPhaseOf(source));
     return { ...progressOf(source), job: name, imported };
   }
-  const obstacle = findObstacle(context, busy);
+  const obstacle = findObstacle(context, busy) ?? (await findWriterObstacle(context, view));
   if (obstacle !== undefined) return { imported: importCondition('Imported', 'Waiting', obstacle) };
   const refusal = await createJob(tools, wanted);
   if (refusal !== undefined) {

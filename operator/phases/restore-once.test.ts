@@ -56,6 +56,23 @@ describe('a new cluster', () => {
     expect(world.reasonOf('Restored')).to.equal('RestoreComplete');
   });
 
+  it('gets no second restore while the pod of a deleted Job can write', async () => {
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    world.edit(Pod, 'demo-restore-abcde', (pod) => ({
+      ...pod,
+      metadata: { ...pod.metadata, finalizers: ['test/still-running'] },
+    }));
+    world.api.objects.delete(Job, world.get(Job, 'demo-restore') as never);
+    world.kubernetes.deletePod('demo-restore-abcde');
+    await world.settle();
+    expect(world.list(Job)).to.have.length(0);
+    expect(world.condition('Restored')?.message).to.contain('Pod demo-restore-abcde');
+    world.kubernetes.removePod('demo-restore-abcde');
+    await world.settle();
+    expect(world.list(Job)).to.have.length(1);
+  });
+
   it('is filled with the last good backup of an RDbBackup, once there is one', async () => {
     const encryptionKey = { name: 'keys', key: 'backup' };
     world.createBackup({ cluster: 'old', to: { s3 }, encryptionKey });

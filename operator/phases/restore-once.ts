@@ -2,6 +2,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { checkOwnership, deleteOwnObject, tryWrite } from '../apply-object.ts';
 import { buildRestoreJob, type RestoreSource } from '../jobs/backup-job.ts';
+import { findWriterObstacle } from '../jobs/filling-jobs.ts';
 import { isRunning, readJobState } from '../jobs/job-state.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
@@ -83,7 +84,9 @@ export async function restoreOnce(context: Context, view: View): Promise<void> {
   };
   if (job === undefined) {
     const wanted = await buildWanted();
-    if (wanted !== undefined) await startJob(context, wanted);
+    if (wanted === undefined) return;
+    findings.restoreObstacle = await findWriterObstacle(context, view);
+    if (findings.restoreObstacle === undefined) await startJob(context, wanted);
     return;
   }
   const state = readJobState(job, await view.listOfCluster(resourceTypes.Pod, keyOf(cluster)));
