@@ -144,6 +144,14 @@ describe('a backup', () => {
     expect(store.objects.size).to.equal(0);
   });
 
+  it('keeps files that only the list of its store lacks', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    const store = new MemoryStore();
+    store.list = () => Promise.resolve([]);
+    await createBackup({ client, store, signal });
+    expect(store.objects.size).to.equal(2);
+  });
+
   it('needs no permission to list its store', async () => {
     const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
     const store = new MemoryStore();

@@ -106,9 +106,20 @@ async function writeBackup(
 async function requireFiles(store: BackupStore, files: readonly string[]): Promise<void> {
   // Without `--keep`, a backup needs no permission to list the store.
   const objects = new Set(await store.list().catch(() => files));
-  const missing = files.find((file) => !objects.has(file));
-  if (missing === undefined) return;
-  throw new BackupError(`${missing} was deleted from ${store.name} during the backup: repeat it`);
+  for (const file of files) {
+    // The list of some stores lags behind their writes.
+    if (objects.has(file) || (await canRead(store, file))) continue;
+    throw new BackupError(`${file} was deleted from ${store.name} during the backup: repeat it`);
+  }
+}
+
+async function canRead(store: BackupStore, file: string): Promise<boolean> {
+  try {
+    for await (const _ of store.read(file)) break;
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
