@@ -241,6 +241,13 @@ describe('the S3 store', function () {
     expect(await store.list()).to.deep.equal([]);
   });
 
+  it('lists names with numbers for characters, as stores in Go write them', async () => {
+    const keys = ['bob&#39;s', '&#x22;a&#34;', '&amp;#39;', '&#9999999;'];
+    const list = keys.map((key) => `<Key>of/demo/${key}</Key>`).join('');
+    using fake = await startStore(() => [200, `${list}</ListBucketResult>`]);
+    expect(await fake.store.list()).to.deep.equal(['"a"', '&#39;', '&#9999999;', "bob's"]);
+  });
+
   it('repeats a list that ends early', async () => {
     const first = '<ListBucketResult><Key>of/demo/a</Key>';
     const answers = [first, `${first}<Key>of/demo/b</Key></ListBucketResult>`];

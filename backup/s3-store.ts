@@ -287,14 +287,15 @@ async function* joinParts(
 /** Returns the texts of all XML elements with this name. */
 function textsOf(xml: string, name: string): string[] {
   const found = xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, 'g'));
-  const signs: Readonly<Record<string, string>> = {
-    lt: '<',
-    gt: '>',
-    quot: '"',
-    apos: "'",
-    amp: '&',
-  };
-  return [...found].map(([, text = '']) =>
-    text.replace(/&(lt|gt|quot|apos|amp);/g, (_, sign: string) => signs[sign] ?? ''),
-  );
+  return [...found].map(([, text = '']) => text.replace(/&(#?\w+);/g, decodeReference));
+}
+
+const namedSigns = new Map(Object.entries({ lt: '<', gt: '>', quot: '"', apos: "'", amp: '&' }));
+const codePointMax = 0x10ffff;
+
+/** The XML library of Go writes quotes as numbers, such as `&#39;`. */
+function decodeReference(reference: string, name: string): string {
+  if (!name.startsWith('#')) return namedSigns.get(name) ?? reference;
+  const code = Number(name.replace('#', '0'));
+  return Number.isInteger(code) && code <= codePointMax ? String.fromCodePoint(code) : reference;
 }
