@@ -1,6 +1,7 @@
 /** The client: the API for applications. */
 import type { ReadShardResponse } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import type { StatsResponse } from '@r-db/proto/generated/rdb/v1/cluster.ts';
+import { listenForAbort } from './abort-listeners.ts';
 import { formatAddress, grpcPort } from './addresses.ts';
 import { checkOptions, checkTimeout } from './check-options.ts';
 import {
@@ -281,8 +282,19 @@ export class Client implements AsyncDisposable {
   /** Returns the statistics of one node. `address` is its gRPC address in the topology. */
   async stats(
     address: string,
-    { timeoutMs = this.#timeoutMs }: Pick<CallOptions, 'timeoutMs'> = {},
+    { timeoutMs = this.#timeoutMs, signal }: CallOptions = {},
   ): Promise<NodeStats> {
+    signal?.throwIfAborted();
+    const aborted = Promise.withResolvers<never>();
+    const removeListener = signal && listenForAbort(signal, () => aborted.reject(signal.reason));
+    try {
+      return await Promise.race([this.#fetchStats(address, timeoutMs), aborted.promise]);
+    } finally {
+      removeListener?.();
+    }
+  }
+
+  async #fetchStats(address: string, timeoutMs: number): Promise<NodeStats> {
     const channel = this.#router.channelTo(address);
     try {
       await channel.waitUntilReady(timeoutMs);

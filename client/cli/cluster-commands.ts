@@ -10,9 +10,9 @@ export const shards: ClusterCommand = {
   summary: 'list shards: slots, leader, followers, in-sync set, epoch, generation, lag',
   options: {},
   takes: { min: 0, max: 0 },
-  run: async (client, { output, timeoutMs }) => {
+  run: async (client, { output, timeoutMs, signal }) => {
     const topology = client.topology();
-    const nodes = await nodeStatuses(client, topology, timeoutMs);
+    const nodes = await nodeStatuses(client, topology, { timeoutMs, signal });
     if (output.json) {
       const rows = topology.shards.map((shard) => ({
         ...shard,

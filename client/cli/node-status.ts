@@ -1,5 +1,6 @@
 /** Combines the topology with the statistics of each node. */
 import {
+  type CallOptions,
   type Client,
   type NodeStats,
   RdbError,
@@ -33,11 +34,9 @@ export interface ReplicaStatus {
 export function nodeStatuses(
   client: Client,
   topology: Topology,
-  timeoutMs: number,
+  options: CallOptions,
 ): Promise<NodeStatus[]> {
-  return Promise.all(
-    topology.nodes.map((node) => nodeStatus(client, topology, { node, timeoutMs })),
-  );
+  return Promise.all(topology.nodes.map((node) => nodeStatus(client, topology, { node, options })));
 }
 
 /**
@@ -117,14 +116,14 @@ export function countShards(
 async function nodeStatus(
   client: Client,
   topology: Topology,
-  { node, timeoutMs }: { node: TopologyNode; timeoutMs: number },
+  { node, options }: { node: TopologyNode; options: CallOptions },
 ): Promise<NodeStatus> {
   const base = { node, ...countShards(topology, node) };
   if (node.grpc === undefined) {
     return { ...base, stats: undefined, problem: 'its address is unknown' };
   }
   try {
-    return { ...base, stats: await client.stats(node.grpc, { timeoutMs }), problem: undefined };
+    return { ...base, stats: await client.stats(node.grpc, options), problem: undefined };
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
     return { ...base, stats: undefined, problem: error.message };

@@ -4,7 +4,7 @@ import { formatBytes } from '@r-db/planner/format-bytes.ts';
 import { type Failover, groupFailovers } from '@r-db/proto/group-failovers.ts';
 import { failoversShownMax } from '@r-db/proto/limits.ts';
 import { statusRefreshMs } from '../limits.ts';
-import type { Client, NodeStats, Topology } from '../mod.ts';
+import type { CallOptions, Client, NodeStats, Topology } from '../mod.ts';
 import type { ClusterCommand } from './cli-command.ts';
 import {
   type CopyProgress,
@@ -29,7 +29,7 @@ export const status: ClusterCommand = {
   options: { watch: { help: 'refresh the screen every second, until Ctrl-C' } },
   takes: { min: 0, max: 0 },
   run: async (client, { args, output, timeoutMs, signal }) => {
-    let { status: current, code } = await readStatus(client, timeoutMs);
+    let { status: current, code } = await readStatus(client, { timeoutMs, signal });
     if (!args.flag('watch')) {
       show(output, current);
       return code;
@@ -37,9 +37,11 @@ export const status: ClusterCommand = {
     while (!signal.aborted && output.hasReader) {
       output.refresh(() => show(output, current));
       const before = { timeMs: current.timeMs, copies: current.copies };
-      await sleep(statusRefreshMs, undefined, { signal }).catch(() => undefined);
-      if (!signal.aborted) {
-        ({ status: current, code } = await readStatus(client, timeoutMs, before));
+      try {
+        await sleep(statusRefreshMs, undefined, { signal });
+        ({ status: current, code } = await readStatus(client, { timeoutMs, signal }, before));
+      } catch (error) {
+        if (!signal.aborted) throw error;
       }
     }
     return code;
@@ -57,10 +59,10 @@ interface Status {
 
 async function readStatus(
   client: Client,
-  timeoutMs: number,
+  options: CallOptions,
   before?: ProgressSample,
 ): Promise<{ readonly status: Status; readonly code: ExitCode }> {
-  const answers = await nodeStatuses(client, client.topology(), timeoutMs);
+  const answers = await nodeStatuses(client, client.topology(), options);
   const topology = withoutLostLeaders(client.topology(), answers);
   const nodes = answers.map((one) => ({ ...one, ...countShards(topology, one.node) }));
   const led = topology.shards.filter(({ leader }) => leader !== undefined).length;

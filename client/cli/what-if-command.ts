@@ -23,13 +23,13 @@ export const whatIf: ClusterCommand = {
     lose: { value: 'NODE', help: 'name of a node that fails and does not return' },
   },
   takes: { min: 0, max: 0 },
-  run: async (client, { args, output, timeoutMs }) => {
+  run: async (client, { args, output, timeoutMs, signal }) => {
     const change = { nodes: args.integer('nodes', nodesRange), lose: args.text('lose') };
     if ((change.nodes === undefined) === (change.lose === undefined)) {
       throw new UsageError('either --nodes or --lose must be given');
     }
     const topology = client.topology();
-    const nodes = await nodeStatuses(client, topology, timeoutMs);
+    const nodes = await nodeStatuses(client, topology, { timeoutMs, signal });
     const input = plannerInput(topology, nodes);
     const unknown = input.shards.findIndex(({ bytes }) => Number.isNaN(bytes));
     if (unknown >= 0) {

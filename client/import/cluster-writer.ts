@@ -96,12 +96,13 @@ export class ClusterWriter implements AsyncDisposable {
           });
           nodes.set(name, await Promise.all(Array.from({ length: connectionsPerNode }, open)));
         } catch (error) {
+          if (options.signal.aborted) return;
           if (!(error instanceof RdbError) || !error.retryable) throw error;
           failures.push(error.message);
         }
       }),
     );
-    // `stats` takes no signal, so the wait for a dead node can outlast an interruption.
+    // The nodes that have answered before an interruption must get no command.
     if (options.signal.aborted) {
       for (const { redis } of [...nodes.values()].flat()) await redis[Symbol.asyncDispose]();
       throw options.signal.reason;

@@ -39,7 +39,8 @@ async function readGenerations(client: Cluster, signal: AbortSignal): Promise<Ma
   const listUnknown = () => client.topology().shards.filter(({ shard }) => !generations.has(shard));
   const askLeader = async (address: string): Promise<void> => {
     try {
-      for (const { shard, leader, generation } of (await client.stats(address)).shards) {
+      const { shards } = await client.stats(address, { signal });
+      for (const { shard, leader, generation } of shards) {
         if (leader) generations.set(shard, Number(generation));
       }
     } catch (error) {

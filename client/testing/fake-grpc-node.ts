@@ -67,6 +67,8 @@ export interface FakeNode {
   silent: boolean;
   /** Closes the port and all connections. */
   kill(): void;
+  /** If set, the node calls it instead of answering a request for its statistics. */
+  holdStats: (() => void) | undefined;
   /** The node leads nothing any more, as after a restart. The topology still names it. */
   loseShards(): void;
   openTopologies(): number;
@@ -91,6 +93,7 @@ export class GrpcNode implements FakeNode {
   hold: Promise<void> | undefined;
   transferMs = 0;
   silent = false;
+  holdStats: (() => void) | undefined;
   readonly #cluster: Cluster;
   readonly #server: Server;
   readonly #late: (() => void)[] = [];
@@ -162,7 +165,8 @@ export class GrpcNode implements FakeNode {
         call.on('cancelled', () => this.#topologyStreams.delete(call));
         if (!this.silent) call.write(this.#topology(this.#cluster.leaders.keys(), true));
       },
-      stats: (_call, callback) =>
+      stats: (_call, callback) => {
+        if (this.holdStats !== undefined) return this.holdStats();
         callback(null, {
           node: this.name,
           incarnation: '00000000000000ab',
@@ -187,7 +191,8 @@ export class GrpcNode implements FakeNode {
           connections: 1,
           expiredKeys: 0n,
           anyPort: 0,
-        }),
+        });
+      },
       transferLeadership: ({ request: { shard, to } }, callback) => {
         const elsewhere = this.#elsewhere(shard);
         const refusal = this.handOverRefusals.shift();
