@@ -67,7 +67,8 @@ networkPolicy:
 
 resources:
   requests:
-    cpu: 20m
+    # On a saturated host, the operator gets only this. It restarts if it can't renew its Lease for 10 s.
+    cpu: 100m
     memory: 96Mi
   limits:
     memory: 256Mi
