@@ -160,12 +160,19 @@ export function addDatabase(thread: Thread, entry: usize): void {
 export function firstKeyOf(thread: Thread, entry: usize): u32 {
   const first = <u32>load<u8>(entry, 21);
   if (first == KEYS_BEHIND_STREAMS) return firstStreamOf(thread);
-  const counter = (<u32>load<u8>(entry, 20) >> COUNT_SHIFT) & COUNT_MASK;
+  const counter = counterOf(entry);
   return counter != 0 && first == counter + 1 && countedKeys(thread, counter) <= 0 ? 0 : first;
 }
 
+/** Returns the argument that contains the number of keys behind it, or 0. */
+// @ts-ignore: decorator
+@inline
+export function counterOf(entry: usize): u32 {
+  return (<u32>load<u8>(entry, 20) >> COUNT_SHIFT) & COUNT_MASK;
+}
+
 /** Returns the number of keys that a command names; 0: it is no number. */
-function countedKeys(thread: Thread, counter: u32): i64 {
+export function countedKeys(thread: Thread, counter: u32): i64 {
   if (counter >= thread.argc) return 0;
   const from = argumentAt(thread, counter);
   const length = argumentLength(thread, counter);
@@ -194,7 +201,7 @@ function firstStreamOf(thread: Thread): u32 {
 function addDatabaseToKeys(thread: Thread, entry: usize): void {
   const flags = <u32>load<u8>(entry, 20);
   if (flags & ENTRY_CHANNELS) return;
-  const counter = (flags >> COUNT_SHIFT) & COUNT_MASK;
+  const counter = counterOf(entry);
   const first = firstKeyOf(thread, entry);
   const step = max<u32>(load<u8>(entry, 23), 1);
   // Without keys at fixed positions, the first one is behind their number.

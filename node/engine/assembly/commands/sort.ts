@@ -61,7 +61,7 @@ export function sort(thread: Thread): i32 {
 }
 
 /** Returns the argument with the key for the result, or 0. */
-function findTarget(thread: Thread): u32 {
+export function findTarget(thread: Thread): u32 {
   if (thread.command != CMD_SORT) return 0;
   let target: u32 = 0;
   for (let index: u32 = 2; index + 1 < thread.argc; index++) {

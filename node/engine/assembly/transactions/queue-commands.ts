@@ -57,6 +57,7 @@ import { replyOk, replyText } from '../resp/write-reply';
 import { subcommandOf } from '../streams/group-commands';
 import { cellOfSlot, shardOfCell } from '../twin/cell';
 import { listsKeys, slotOfPattern } from './list-keys';
+import { hasMovableKeyElsewhere } from './movable-keys';
 import { countsDatabase } from './server-commands';
 import {
   abortTransaction,
@@ -198,6 +199,7 @@ function checkKeys(thread: Thread, entry: usize, isWrite: bool): i32 {
   for (let index = first + step; index <= end; index += step) {
     if (slotOf(argumentAt(thread, index), argumentLength(thread, index)) != slot) return failCrossSlot(thread);
   }
+  if (hasMovableKeyElsewhere(thread, entry, slot)) return failCrossSlot(thread);
   return joinSlot(thread, slot, isWrite);
 }
 
