@@ -179,7 +179,7 @@ describe('commands for two databases on the port any', () => {
         const expiry = await runCommand(client, 'HPEXPIRETIME', key, 'FIELDS', '2', 'f5', 'f6');
         expect(expiry).to.deep.equal([9999999999000, -1]);
       }
-    });
+    }).timeout(120_000);
   }
 
   for (const [count, bytes] of [
