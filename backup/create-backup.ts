@@ -215,7 +215,7 @@ async function writeShard(
     createZstdCompress(),
     async (compressed: AsyncIterable<Uint8Array>) => {
       const content = key === undefined ? compressed : encrypt(compressed, key);
-      await store.write(`${backup}/${file}`, count(content));
+      await store.write(`${backup}/${file}`, count(content), signal);
     },
     { signal },
   );

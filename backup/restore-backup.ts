@@ -98,7 +98,7 @@ async function* readFile(
   file: string,
 ): AsyncGenerator<Uint8Array> {
   signal.throwIfAborted();
-  for await (const chunk of store.read(`${backup}/${file}`)) {
+  for await (const chunk of store.read(`${backup}/${file}`, signal)) {
     signal.throwIfAborted();
     yield chunk;
   }

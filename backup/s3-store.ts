@@ -6,6 +6,7 @@ import { avoidHttp2 } from './avoid-http2.ts';
 import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { BackupError } from './errors.ts';
 import {
+  discardMs,
   s3AttemptsMax,
   s3ListBytesMax,
   s3ListObjectsMax,
@@ -37,6 +38,8 @@ interface S3Request {
   readonly range?: string;
   /** The XML element of a complete answer. S3 can send the status 200 before it fails. */
   readonly result?: string;
+  /** Ends the request, which then rejects with its reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface S3Answer {
@@ -68,7 +71,11 @@ export class S3Store implements BackupStore {
   }
 
   /** Short objects need one request. Others are sent in parts, and appear when all parts are there. */
-  async write(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async write(
+    name: string,
+    content: AsyncIterable<Uint8Array>,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const key = this.#keyOf(name);
     let uploadId: string | undefined;
     const parts: string[] = [];
@@ -76,12 +83,12 @@ export class S3Store implements BackupStore {
     try {
       for await (const { part, isLast } of joinParts(content)) {
         if (isLast && uploadId === undefined) {
-          await this.#send({ method: 'PUT', key, body: part });
+          await this.#send({ method: 'PUT', key, body: part, signal });
           return;
         }
         uploadId ??= await this.#beginUpload(key);
         const query = { partNumber: String(parts.length + 1), uploadId };
-        const { headers } = await this.#send({ method: 'PUT', key, query, body: part });
+        const { headers } = await this.#send({ method: 'PUT', key, query, body: part, signal });
         parts.push(headers.get('etag') ?? '');
         bytes += part.length;
       }
@@ -95,19 +102,21 @@ export class S3Store implements BackupStore {
     } catch (error) {
       // The store would keep the parts, and they cost money.
       if (uploadId !== undefined) {
-        await this.#send({ method: 'DELETE', key, query: { uploadId } }).catch(() => undefined);
+        const deadline = signal?.aborted ? AbortSignal.timeout(discardMs) : undefined;
+        const request = { method: 'DELETE', key, query: { uploadId }, signal: deadline } as const;
+        await this.#send(request).catch(() => undefined);
       }
       throw error;
     }
   }
 
   /** Reads parts, because a long transfer can break, and then only its part is repeated. */
-  async *read(name: string): AsyncGenerator<Uint8Array> {
+  async *read(name: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
     const key = this.#keyOf(name);
     let bytes = 1;
     for (let start = 0; start < bytes; start += s3PartBytes) {
       const range = `bytes=${start}-${start + s3PartBytes - 1}`;
-      const { headers, content } = await this.#send({ method: 'GET', key, range });
+      const { headers, content } = await this.#send({ method: 'GET', key, range, signal });
       yield content;
       bytes = objectBytesIn(headers);
     }
@@ -174,7 +183,8 @@ export class S3Store implements BackupStore {
    * Sends a request, and repeats it while the store has no answer or an error of its own.
    * It follows no redirect, because another host would get the data and the session token.
    */
-  async #send({ method, key, query = {}, body, range, result }: S3Request): Promise<S3Answer> {
+  async #send(request: S3Request): Promise<S3Answer> {
+    const { method, key, query = {}, body, range, result, signal: interrupt } = request;
     const path = key === '' ? '' : `/${key.split('/').map(encodeURIComponent).join('/')}`;
     const parameters = new URLSearchParams(query).toString();
     const url = `${this.#url}${path}${parameters === '' ? '' : `?${parameters}`}`;
@@ -184,11 +194,13 @@ export class S3Store implements BackupStore {
     const headers = { 'x-amz-content-sha256': hash, ...(range === undefined ? {} : { range }) };
     const content = body === undefined ? {} : { body: body as NonNullable<RequestInit['body']> };
     for (let attempt = 1; ; attempt++) {
-      const signal = AbortSignal.timeout(s3TimeoutMs);
+      const timeout = AbortSignal.timeout(s3TimeoutMs);
+      const signal = interrupt === undefined ? timeout : AbortSignal.any([timeout, interrupt]);
       const answer = await this.#client
         .fetch(url, { method, headers, signal, redirect: 'manual', ...content, ...avoidHttp2() })
         .then((response) => readAnswer(response, { method, result }))
         .catch((error: Error) => error);
+      interrupt?.throwIfAborted();
       if (answer === undefined) {
         throw new BackupError(
           `${this.name} sends more than ${s3PartBytes / 2 ** 20} MiB in one answer: use a store that supports ranges`,
