@@ -1,5 +1,6 @@
 /** Backups in a bucket of S3, or of another store with its API. */
 import { createHash } from 'node:crypto';
+import { delay } from '@r-db/client/retry-delay.ts';
 import { isUnknownIssuer } from '@r-db/client/tls-settings.ts';
 import { AwsClient } from 'aws4fetch';
 import { avoidHttp2 } from './avoid-http2.ts';
@@ -40,6 +41,13 @@ interface S3Request {
   readonly result?: string;
   /** Ends the request, which then rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
+}
+
+interface Upload {
+  readonly uploadId: string;
+  /** The ETag of each part. */
+  readonly parts: readonly string[];
+  readonly signal: AbortSignal | undefined;
 }
 
 interface S3Answer {
@@ -86,15 +94,16 @@ export class S3Store implements BackupStore {
           await this.#send({ method: 'PUT', key, body: part, signal });
           return;
         }
-        uploadId ??= await this.#beginUpload(key);
+        uploadId ??= await this.#beginUpload(key, signal);
         const query = { partNumber: String(parts.length + 1), uploadId };
         const { headers } = await this.#send({ method: 'PUT', key, query, body: part, signal });
         parts.push(headers.get('etag') ?? '');
         bytes += part.length;
       }
-      await this.#completeUpload(key, uploadId ?? '', parts).catch(async (error: unknown) => {
+      const upload = { uploadId: uploadId ?? '', parts, signal };
+      await this.#completeUpload(key, upload).catch(async (error: unknown) => {
         // If only the answer was lost, the store no longer knows the upload, but has its object.
-        const first = await this.#send({ method: 'GET', key, range: 'bytes=0-0' }).catch(
+        const first = await this.#send({ method: 'GET', key, range: 'bytes=0-0', signal }).catch(
           () => undefined,
         );
         if (first === undefined || objectBytesIn(first.headers) !== bytes) throw error;
@@ -163,20 +172,20 @@ export class S3Store implements BackupStore {
     return prefix === '' ? name : `${prefix}/${name}`;
   }
 
-  async #beginUpload(key: string): Promise<string> {
-    const answer = await this.#send({ method: 'POST', key, query: { uploads: '' } });
+  async #beginUpload(key: string, signal: AbortSignal | undefined): Promise<string> {
+    const answer = await this.#send({ method: 'POST', key, query: { uploads: '' }, signal });
     const [uploadId] = textsOf(String(answer.content), 'UploadId');
     if (uploadId === undefined) throw new BackupError(`${this.name} gives no ID for an upload`);
     return uploadId;
   }
 
-  async #completeUpload(key: string, uploadId: string, parts: readonly string[]): Promise<void> {
+  async #completeUpload(key: string, { uploadId, parts, signal }: Upload): Promise<void> {
     const list = parts.map((etag, index) => {
       return `<Part><PartNumber>${index + 1}</PartNumber><ETag>${etag}</ETag></Part>`;
     });
     const body = `<CompleteMultipartUpload>${list.join('')}</CompleteMultipartUpload>`;
     const result = 'CompleteMultipartUploadResult';
-    await this.#send({ method: 'POST', key, query: { uploadId }, body, result });
+    await this.#send({ method: 'POST', key, query: { uploadId }, body, result, signal });
   }
 
   /**
@@ -219,7 +228,8 @@ export class S3Store implements BackupStore {
         const why = cause instanceof Error ? cause.message : message;
         throw new BackupError(`${this.name} doesn't answer: ${quoteMessage(why)}`);
       }
-      await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** attempt));
+      await delay(100 * 2 ** attempt, interrupt ?? new AbortController().signal);
+      interrupt?.throwIfAborted();
     }
   }
 
