@@ -9,6 +9,7 @@ import { RdbError } from '@r-db/client/rdb-error.ts';
 import type { ReadShardResponse } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import type { BackupStore } from './backup-store.ts';
 import { createBackup } from './create-backup.ts';
 import { FolderStore } from './folder-store.ts';
 import { attemptsMax, retryMs } from './limits.ts';
@@ -150,6 +151,31 @@ describe('a backup', () => {
     store.list = () => Promise.resolve([]);
     await createBackup({ client, store, signal });
     expect(store.objects.size).to.equal(2);
+  });
+
+  it('names the error of a store that neither lists nor returns a file', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    const store = new MemoryStore();
+    store.list = () => Promise.resolve([]);
+    store.read = () => {
+      throw new Error('SlowDown');
+    };
+    const failure = await createBackup({ client, store, signal }).catch(String);
+    expect(failure).to.match(/shard-0 is not in the list of memory, and can't be read: SlowDown$/);
+  });
+
+  it('ends the read of an unlisted file at an interruption', async () => {
+    const client = clientOf(new Map([[0, [0, 16_383]]]), () => undefined);
+    const store: BackupStore = new MemoryStore();
+    const interrupt = new AbortController();
+    store.list = () => Promise.resolve([]);
+    store.read = async function* (_, readSignal) {
+      interrupt.abort(new Error('interrupted'));
+      readSignal?.throwIfAborted();
+      yield Buffer.alloc(1);
+    };
+    const creating = createBackup({ client, store, signal: interrupt.signal });
+    expect(await creating.catch(String)).to.equal('Error: interrupted');
   });
 
   it('needs no permission to list its store', async () => {

@@ -8,7 +8,7 @@ import { RdbError } from '@r-db/client/rdb-error.ts';
 import { delay } from '@r-db/client/retry-delay.ts';
 import type { ReadShardResponse, ShardFormat } from '@r-db/proto/generated/rdb/v1/backup.ts';
 import { slotCount } from '@r-db/proto/limits.ts';
-import type { BackupStore } from './backup-store.ts';
+import { type BackupStore, MissingObjectError } from './backup-store.ts';
 import { encrypt } from './encrypt.ts';
 import { BackupError } from './errors.ts';
 import { attemptsMax, discardMs, retryMs, shardsAtOnce, turnMsMax } from './limits.ts';
@@ -93,7 +93,7 @@ async function writeBackup(
   }
   const shards = withoutOverlaps(written);
   const files = shards.map(({ file }) => `${name}/${file}`);
-  await requireFiles(store, files);
+  await requireFiles(options, files);
   const manifest: Manifest = {
     ...{ format: 1, cluster, clusterId, version, startedAt },
     ...{ completedAt: new Date().toISOString(), isEncrypted: key !== undefined, shards },
@@ -103,22 +103,26 @@ async function writeBackup(
 }
 
 /** A person who makes room can delete the first files. `--keep` would then prefer this backup to a good one. */
-async function requireFiles(store: BackupStore, files: readonly string[]): Promise<void> {
+async function requireFiles(options: BackupOptions, files: readonly string[]): Promise<void> {
+  const { store } = options;
   // Without `--keep`, a backup needs no permission to list the store.
   const objects = new Set(await store.list().catch(() => files));
   for (const file of files) {
     // The list of some stores lags behind their writes.
-    if (objects.has(file) || (await canRead(store, file))) continue;
-    throw new BackupError(`${file} was deleted from ${store.name} during the backup: repeat it`);
+    if (!objects.has(file)) await requireReadable(options, file);
   }
 }
 
-async function canRead(store: BackupStore, file: string): Promise<boolean> {
+async function requireReadable({ store, signal }: BackupOptions, file: string): Promise<void> {
   try {
-    for await (const _ of store.read(file)) break;
-    return true;
-  } catch {
-    return false;
+    for await (const _ of store.read(file, signal)) break;
+  } catch (error) {
+    signal.throwIfAborted();
+    throw new BackupError(
+      error instanceof MissingObjectError
+        ? `${file} was deleted from ${store.name} during the backup: repeat it`
+        : `${file} is not in the list of ${store.name}, and can't be read: ${(error as Error).message}`,
+    );
   }
 }
 
