@@ -1,12 +1,12 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { labelNames } from '@r-db/proto/leases.ts';
-import { controllerOf, keyOf, type Pod } from '../kubernetes-objects.ts';
+import { keyOf, type Pod } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { importJobSuffix } from './import-job.ts';
-import { isRunning } from './job-state.ts';
+import { isRunning, jobNameOf } from './job-state.ts';
 
 /** True while a restore or an import runs. Its Job can fail if a pod ends. */
 export async function isBeingFilled({ cluster }: Context, view: View): Promise<boolean> {
@@ -28,8 +28,8 @@ export async function findWriterObstacle(
   const { restoreJob } = objectNames(cluster.metadata.name);
   const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
   for (const pod of pods) {
-    const { kind, name: job = '' } = controllerOf(pod) ?? {};
-    if (kind !== 'Job' || !(job === restoreJob || job.endsWith(importJobSuffix))) continue;
+    const job = jobNameOf(pod);
+    if (job !== restoreJob && !job?.endsWith(importJobSuffix)) continue;
     if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') continue;
     const { name, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp !== undefined) {

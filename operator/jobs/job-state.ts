@@ -58,6 +58,13 @@ export function readJobState(
 export const isRunning = (job: KubernetesObject | undefined): boolean =>
   job !== undefined && readJobState(job, []).kind === 'running';
 
+/** Returns the name of the Job of a pod. After `--cascade=orphan`, the pod continues, and only its label has the name. */
+export function jobNameOf(pod: Pod): string | undefined {
+  const owner = controllerOf(pod);
+  if (owner === undefined) return pod.metadata.labels?.['batch.kubernetes.io/job-name'];
+  return owner.kind === 'Job' ? owner.name : undefined;
+}
+
 /** Times are texts here, because the objects are plain JSON. */
 interface Texts {
   readonly startTime?: string;

@@ -209,6 +209,16 @@ describe('imports', () => {
     });
   }
 
+  it('wait for the pod of a Job that was deleted without it', async () => {
+    world.create();
+    world.createImport({ server }, 'first');
+    await world.settle();
+    world.api.objects.delete(Job, world.get(Job, 'first-import') as never, {}, 'Orphan');
+    world.createImport({ server });
+    await world.settle();
+    expect(conditionOf()?.message).to.contain('Pod first-import-abcde');
+  });
+
   it('end with their cluster', async () => {
     world.create();
     world.createImport({ server });

@@ -73,6 +73,21 @@ describe('a new cluster', () => {
     expect(world.list(Job)).to.have.length(1);
   });
 
+  it('waits for the pod of a Job that was deleted without it, also after a cancellation', async () => {
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    world.api.objects.delete(Job, world.get(Job, 'demo-restore') as never, {}, 'Orphan');
+    await world.settle();
+    expect(world.list(Job)).to.have.length(0);
+    world.editSpec({ restoreFrom: undefined });
+    await world.settle();
+    expect(openServices()).not.to.include('demo');
+    expect(world.condition('Ready')?.message).to.contain('Pod demo-restore-abcde');
+    world.kubernetes.removePod('demo-restore-abcde');
+    await world.settle();
+    expect(openServices()).to.include('demo');
+  });
+
   it('is filled with the last good backup of an RDbBackup, once there is one', async () => {
     const encryptionKey = { name: 'keys', key: 'backup' };
     world.createBackup({ cluster: 'old', to: { s3 }, encryptionKey });

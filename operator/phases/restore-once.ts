@@ -3,10 +3,10 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { checkOwnership, deleteOwnObject, tryWrite } from '../apply-object.ts';
 import { buildRestoreJob, type RestoreSource } from '../jobs/backup-job.ts';
 import { findWriterObstacle } from '../jobs/filling-jobs.ts';
-import { isRunning, readJobState } from '../jobs/job-state.ts';
+import { isRunning, jobNameOf, readJobState } from '../jobs/job-state.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
-import { controllerOf, type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
+import { type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
 import { isApiError, type View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import { isOwn } from '../observe-cluster.ts';
@@ -64,7 +64,7 @@ async function findRestorePod(cluster: RDbCluster, view: View): Promise<string |
   const { creationTimestamp: begin = '' } = cluster.metadata;
   const pod = pods
     .filter(({ metadata }) => (metadata.creationTimestamp ?? begin) >= begin)
-    .filter((one) => controllerOf(one)?.name === restoreJob)
+    .filter((one) => jobNameOf(one) === restoreJob)
     .find(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
   return pod?.metadata.name;
 }

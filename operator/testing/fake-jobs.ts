@@ -42,9 +42,10 @@ export class FakeJobs {
     if (known === undefined) {
       const { template } = job['spec'] as { readonly template: KubernetesObject };
       const owner = { apiVersion: 'batch/v1', kind: 'Job', name, uid, controller: true };
+      const labels = { ...template.metadata.labels, 'batch.kubernetes.io/job-name': name };
       objects.create(Pod, namespace, {
         ...template,
-        metadata: { ...template.metadata, name: `${name}-abcde`, ownerReferences: [owner] },
+        metadata: { ...template.metadata, name: `${name}-abcde`, labels, ownerReferences: [owner] },
       });
       return;
     }
