@@ -1,6 +1,7 @@
 /** Commands in a transaction whose keys are behind a number or an option. */
 import { expect } from 'chai';
 import { describe, it } from 'mocha';
+import { commands } from './redis-commands.ts';
 import { makeHarness, run } from './testing/engine-harness.ts';
 
 /** `a` and `b` are keys. */
@@ -17,6 +18,8 @@ const examples = [
   'MSETEX 2 a 1 b 2 EX 9',
   'SINTERCARD 2 a b LIMIT 1',
   'SORT a ALPHA STORE b',
+  'XREAD STREAMS a b 0 0',
+  'XREADGROUP GROUP g c STREAMS a b > >',
   'ZDIFF 2 a b',
   'ZDIFFSTORE a 1 b',
   'ZINTER 2 a b',
@@ -38,6 +41,14 @@ function queueCommand(line: string, database = 0): string {
 }
 
 describe('a command with movable keys', () => {
+  it('has an example here', () => {
+    const movable = commands.filter(({ keys }) =>
+      keys.some(({ counted, keyword }) => counted || keyword !== undefined),
+    );
+    const names = examples.map((line) => line.split(' ')[0]);
+    expect(names).to.have.members(movable.map(({ name }) => name));
+  });
+
   for (const line of examples) {
     it(`aborts its transaction only if they are in several slots: ${line}`, () => {
       expect(queueCommand(line)).to.match(/^-CROSSSLOT /);
