@@ -57,8 +57,6 @@ export const limits = {
   importProgressMs: 5_000,
   /** Silence of that pod until the status drops its last answer. Shorter: a busy pod looks dead. */
   importSilenceMs: 20_000,
-  /** Wait for the deleted pod of a Job after its grace period. Longer: a lost host delays the next Job. */
-  deletedJobPodMs: 30_000,
   /** Size of its answer: some numbers. */
   importProgressBytesMax: 4_096,
   /** A scheduled backup that is not complete by then causes an alert. Longer ones have twice their time. */

@@ -1,10 +1,9 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { labelNames } from '@r-db/proto/leases.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
-import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
-import { type Context, requestRecheck } from '../reconcile-context.ts';
+import type { Context } from '../reconcile-context.ts';
 import { importJobSuffix } from './import-job.ts';
 import { isRunning, jobNameOf } from './job-state.ts';
 
@@ -20,9 +19,10 @@ export async function isBeingFilled({ cluster }: Context, view: View): Promise<b
 /**
  * Returns a reason to wait if the pod of a restore or an import has not ended. It can outlive its Job.
  * Its old values could replace those of a new Job, and its end could end the pause of the source.
+ * The wait has no limit. A pod on a lost host could otherwise return, and replace the writes of clients.
  */
 export async function findWriterObstacle(
-  { cluster, findings, nowMs }: Context,
+  { cluster }: Context,
   view: View,
 ): Promise<string | undefined> {
   const { restoreJob } = objectNames(cluster.metadata.name);
@@ -31,14 +31,8 @@ export async function findWriterObstacle(
     const job = jobNameOf(pod);
     if (job !== restoreJob && !job?.endsWith(importJobSuffix)) continue;
     if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') continue;
-    const { name, deletionTimestamp } = pod.metadata;
-    if (deletionTimestamp !== undefined) {
-      // A pod on a lost host stays for ever.
-      const leftMs = Date.parse(deletionTimestamp) + limits.deletedJobPodMs - nowMs;
-      if (leftMs <= 0) continue;
-      requestRecheck(findings, leftMs);
-    }
-    return `Pod ${name} of an earlier Job can still write into the cluster`;
+    const problem = `Pod ${pod.metadata.name} of an earlier Job can still write into the cluster`;
+    return `${problem}. Delete it, but use --force only if its host is off`;
   }
   return undefined;
 }

@@ -3,7 +3,6 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { annotationOf } from '../kubernetes-objects.ts';
-import { limits } from '../limits.ts';
 import { annotations } from '../object-names.ts';
 import { World } from '../testing/world.ts';
 import { asImport } from './rdbimport.ts';
@@ -183,31 +182,25 @@ describe('imports', () => {
     expect(conditionOf()?.message).to.equal('The cluster was deleted');
   });
 
-  for (const [end, endPod] of Object.entries({
-    'is gone': () => world.kubernetes.removePod('first-import-abcde'),
-    'stays on a lost host': () => (world.offsetMs += limits.deletedJobPodMs),
-  })) {
-    it(`wait for the pod of a deleted one, until it ${end}`, async () => {
-      world.create();
-      world.createImport({ server }, 'first');
-      await world.settle();
-      world.edit(Pod, 'first-import-abcde', (pod) => ({
-        ...pod,
-        metadata: { ...pod.metadata, finalizers: ['test/still-running'] },
-      }));
-      world.api.objects.delete(RDbImport, world.get(RDbImport, 'first') as never);
-      world.kubernetes.deletePod('first-import-abcde');
-      world.createImport({ server });
-      await world.settle();
-      expect(conditionOf()).to.include({
-        reason: 'Waiting',
-        message: 'Pod first-import-abcde of an earlier Job can still write into the cluster',
-      });
-      endPod();
-      await world.settle();
-      expect(conditionOf()?.reason).to.equal('Copying');
-    });
-  }
+  it('wait for the pod of a deleted one, also if it stays on a lost host', async () => {
+    world.create();
+    world.createImport({ server }, 'first');
+    await world.settle();
+    world.edit(Pod, 'first-import-abcde', (pod) => ({
+      ...pod,
+      metadata: { ...pod.metadata, finalizers: ['test/still-running'] },
+    }));
+    world.api.objects.delete(RDbImport, world.get(RDbImport, 'first') as never);
+    world.kubernetes.deletePod('first-import-abcde');
+    world.createImport({ server });
+    world.offsetMs += 600_000;
+    await world.settle();
+    expect(conditionOf()?.reason).to.equal('Waiting');
+    expect(conditionOf()?.message).to.match(/^Pod first-import-abcde .* host is off/);
+    world.kubernetes.removePod('first-import-abcde');
+    await world.settle();
+    expect(conditionOf()?.reason).to.equal('Copying');
+  });
 
   it('wait for the pod of a Job that was deleted without it', async () => {
     world.create();
