@@ -1,4 +1,5 @@
 /** Tests clients that are configured for Redis Sentinel, on real nodes with passwords. */
+import { createSentinel } from '@redis/client';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { after, before, describe, it } from 'mocha';
@@ -37,6 +38,22 @@ describe('a client of Redis Sentinel', function () {
       }
     });
   }
+
+  it('reads with the pool for replicas of node-redis', async () => {
+    const redis = createSentinel({
+      name: 'shop-master',
+      sentinelRootNodes: cluster.ports.map((ports) => ({ host: localhost, port: ports.sentinel })),
+      nodeClientOptions: { password: 'secret' },
+      replicaPoolSize: 1,
+    });
+    await redis.connect();
+    try {
+      await redis.set('pooled', '1');
+      expect(await redis.get('pooled')).to.equal('1');
+    } finally {
+      await redis.close();
+    }
+  });
 
   it('connects to another node when its own one ends', async () => {
     const redis = open('sentinel');

@@ -14,6 +14,8 @@ describe('SENTINEL', () => {
       await runCommand(client, 'HELLO', '3');
       const masters = await ask('MASTERS');
       expect(masters.map((one) => one.get('name'))).to.include('mymaster');
+      const replicas = await ask('REPLICAS', 'anything');
+      expect(replicas.map((one) => one.get('flags'))).to.deep.equal(['slave']);
       const master = (await runCommand(client, 'SENTINEL', 'MASTER', 'anything')) as Map<
         string,
         string
@@ -22,18 +24,13 @@ describe('SENTINEL', () => {
       expect(await ask('PRIMARY', 'anything')).to.deep.equal(master);
       expect(await ask('PRIMARIES')).to.deep.equal(masters);
       expect(await ask('GET-PRIMARY-ADDR-BY-NAME', 'anything')).to.deep.equal(address);
-      for (const one of [master, ...masters]) {
+      for (const one of [master, ...masters, ...replicas]) {
         expect([one.get('ip'), one.get('port')]).to.deep.equal([host, port]);
       }
     }));
 
-  it('lists no replica, because Predis would read there and refuse its ROLE', () =>
-    withClient(async (client) => {
-      expect(await runCommand(client, 'ROLE')).to.have.property('0', 'master');
-      for (const name of ['REPLICAS', 'SLAVES']) {
-        expect(await runCommand(client, 'SENTINEL', name, 'anything')).to.deep.equal([]);
-      }
-    }));
+  it('lists no replica for Predis, which would read there and refuse its ROLE', () =>
+    expectReplies([['SENTINEL SLAVES x', '*0\r\n']]));
 
   it('has no other Sentinels, and refuses as Redis does', () =>
     expectReplies([

@@ -8,6 +8,7 @@ import { clusterNodeId } from '@r-db/proto/external-addresses.ts';
 import type { Settings } from '../../config/schema.ts';
 import type { NodeIdentity } from '../../runtime/topology.ts';
 import { externalAddressesOf } from '../external-addresses.ts';
+import type { Reply } from '../resp-reply.ts';
 import { type Call, container, type Subcommand, shownText } from './command.ts';
 
 /** Port of the Service that the operator creates. */
@@ -57,7 +58,7 @@ const master: Subcommand = {
   arity: 3,
   usage: '<master-name>',
   help: ['Show the cluster as a master with this name.'],
-  run: (call) => writeMaster(call, shownText(call.arguments[2])),
+  run: (call) => writeInstance(call, 'master', shownText(call.arguments[2])),
 };
 
 const masters: Subcommand = {
@@ -68,18 +69,33 @@ const masters: Subcommand = {
   run: (call) => {
     const names = listMasterNames(call.services.identity.cluster);
     call.reply.array(names.length);
-    for (const name of names) writeMaster(call, name);
+    for (const name of names) writeInstance(call, 'master', name);
   },
 };
 
-/** Clients then read from the master. Predis would refuse a listed replica, because its ROLE is `master`. */
-const replicas = (name: string): Subcommand => ({
-  name,
+/** Each node also serves all reads, so applications that read from a replica get the same address. */
+const replicas: Subcommand = {
+  name: 'REPLICAS',
   arity: 3,
   usage: '<master-name>',
-  help: ['Show replicas. There are none, because the address of the cluster serves all reads.'],
+  help: ['Show the cluster as the only replica.'],
+  run: (call) => {
+    const { host, port } = addressOf(call);
+    call.reply.array(1);
+    writeInstance(call, 'slave', `${host}:${port}`);
+  },
+};
+
+/**
+ * Predis uses this older name. It reads from a listed replica by default, and refuses one whose ROLE
+ * is `master`. node-redis uses REPLICAS, and its `replicaPoolSize` fails without a replica.
+ */
+const slaves: Subcommand = {
+  ...replicas,
+  name: 'SLAVES',
+  help: ['Show no replica, so that older clients read from the master.'],
   run: ({ reply }) => reply.array(0),
-});
+};
 
 const sentinels: Subcommand = {
   name: 'SENTINELS',
@@ -98,29 +114,42 @@ const checkQuorum: Subcommand = {
     reply.simple('OK 1 usable Sentinels. Quorum and failover authorization can be reached'),
 };
 
-/** Writes the fields that clients read, with the values of a healthy master. */
-function writeMaster(call: Call, name: string): void {
-  const { reply, services } = call;
+/** Writes the fields that clients read, with the values of a healthy instance. */
+function writeInstance(call: Call, role: 'master' | 'slave', name: string): void {
   const { host, port } = addressOf(call);
-  const fields = Object.entries({
+  const fields: Readonly<Record<string, string>> = {
     ...{ name, ip: host, port: String(port) },
-    ...{ runid: clusterNodeId(services.identity.clusterId), flags: 'master' },
+    ...{ runid: clusterNodeId(call.services.identity.clusterId), flags: role },
     ...{ 'link-pending-commands': '0', 'link-refcount': '1' },
     ...{ 'last-ping-sent': '0', 'last-ok-ping-reply': '0', 'last-ping-reply': '0' },
-    ...{ 'down-after-milliseconds': '30000', 'info-refresh': '0', 'role-reported': 'master' },
-    ...{ 'config-epoch': '0', 'num-slaves': '0', 'num-other-sentinels': '0', quorum: '1' },
-    ...{ 'failover-timeout': '180000', 'parallel-syncs': '1' },
-  });
-  reply.map(fields.length);
-  for (const [field, value] of fields) {
-    reply.bulk(field);
+    ...{ 'down-after-milliseconds': '30000', 'info-refresh': '0', 'role-reported': role },
+    ...(role === 'master' ? masterFields : { ...replicaFields, 'master-host': host }),
+    ...(role === 'master' ? {} : { 'master-port': String(port) }),
+  };
+  writeFields(call.reply, fields);
+}
+
+const masterFields = {
+  ...{ 'config-epoch': '0', 'num-slaves': '1', 'num-other-sentinels': '0', quorum: '1' },
+  ...{ 'failover-timeout': '180000', 'parallel-syncs': '1' },
+};
+const replicaFields = {
+  ...{ 'master-link-down-time': '0', 'master-link-status': 'ok' },
+  ...{ 'slave-priority': '100', 'slave-repl-offset': '0' },
+};
+
+function writeFields(reply: Reply, fields: Readonly<Record<string, string>>): void {
+  const entries = Object.entries(fields);
+  reply.map(entries.length);
+  for (const [name, value] of entries) {
+    reply.bulk(name);
     reply.bulk(value);
   }
 }
 
 export const sentinel = container('SENTINEL', [
   ...[checkQuorum, getAddress, master, masters],
-  ...[replicas('REPLICAS'), replicas('SLAVES'), sentinels],
+  ...[replicas, slaves, sentinels],
   // Valkey's names of the same subcommands.
   { ...getAddress, name: 'GET-PRIMARY-ADDR-BY-NAME' },
   { ...master, name: 'PRIMARY' },
