@@ -34,6 +34,18 @@ describe('a connection to Redis', () => {
     });
   }
 
+  it('fails if the server sends more replies than it has got commands', async () => {
+    await using server = createServer((socket) =>
+      socket.on('error', () => {}).on('data', () => socket.write('+OK\r\n+OK\r\n')),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+    await using connection = await RedisConnection.open({ host: '127.0.0.1', port }, options);
+    expect(await connection.call('PING')).to.equal('OK');
+    expect(await connection.call('PING').catch(String)).to.contain('a reply without a command');
+  });
+
   it('refuses a reply that announces gigabytes', async () => {
     await using server = createServer((socket) =>
       socket.once('data', () => socket.end('$9999999999\r\n')),

@@ -224,6 +224,7 @@ export class RedisConnection implements AsyncDisposable {
       while (!this.#isStreaming) {
         const reply = this.#parser.next();
         if (reply === undefined) break;
+        if (this.#unanswered === 0) throw new Error('it has sent a reply without a command');
         this.#waiting[this.#answered++]?.(reply);
       }
     } catch (error) {
