@@ -7,8 +7,8 @@ import { readAheadBytes, startLineBytesMax } from './limits.ts';
 import { ReplicationLink } from './replication-link.ts';
 import { FakeSource } from './testing/fake-source.ts';
 
-function openLink(port: number): Promise<ReplicationLink> {
-  const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+function openLink(port: number, silence: { silenceMs?: number } = {}): Promise<ReplicationLink> {
+  const options = { timeoutMs: 10_000, signal: new AbortController().signal, ...silence };
   return ReplicationLink.open({ host: '127.0.0.1', port }, options);
 }
 
@@ -44,6 +44,20 @@ describe('the link to a live source', () => {
     await link.copyAll(async () => undefined);
     const failure = await link.commands().next().catch(String);
     expect(failure).to.contain('a command of the source has more than 1024 MiB');
+  });
+
+  it('gives up if the source stops in the middle of the copy', async () => {
+    await using server = createServer((socket) =>
+      socket
+        .on('error', () => {})
+        .on('data', (data) =>
+          socket.write(data.includes('PSYNC') ? '+FULLRESYNC a 0\r\n$100\r\nREDIS' : '+OK\r\n'),
+        ),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await using link = await openLink((server.address() as AddressInfo).port, { silenceMs: 50 });
+    const failure = await link.copyAll((reader) => reader.skip(1_000_000)).catch(String);
+    expect(failure).to.contain('has sent nothing for 0.05 s during the copy');
   });
 
   it('refuses an endless line before the copy', async () => {

@@ -4,6 +4,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
+import { silenceMsDefault } from '../redis/limits.ts';
 import type { RedisAddress, RedisConnection, ServerStream } from '../redis/redis-connection.ts';
 import { LongReplyError, ProtocolError, ReplyError, ReplyParser } from '../redis/reply-parser.ts';
 import { ByteReader } from './byte-reader.ts';
@@ -14,6 +15,8 @@ import { acknowledgeMs, reconnectMs, reconnectsMax, startLineBytesMax } from './
 interface LinkOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** The copy fails if the source sends nothing for this time. Default: five minutes. */
+  readonly silenceMs?: number;
 }
 
 /** A command of the source, as the words that a client would send. */
@@ -152,20 +155,39 @@ export class ReplicationLink implements AsyncDisposable {
     if (kind === 'FULLRESYNC') this.#received = Number(offset);
     this.#history = history ?? this.#history;
     this.#stream = stream;
-    this.#reader = new ByteReader(this.#requireWholeCopy(stream.data, connection.name));
+    this.#reader = new ByteReader(this.#requireWholeCopy(stream.data, connection));
   }
 
   /** Only commands can continue on a new connection. An end during the copy is no damage of the data. */
-  async *#requireWholeCopy(data: ServerStream['data'], name: string): AsyncGenerator<Uint8Array> {
+  async *#requireWholeCopy(
+    data: ServerStream['data'],
+    connection: RedisConnection,
+  ): AsyncGenerator<Uint8Array> {
+    const { silenceMs = silenceMsDefault } = this.#options;
+    let problem = `the connection to ${connection.name} ended`;
+    const giveUp = (): void => {
+      problem = `${connection.name} has sent nothing for ${silenceMs / 1000} s`;
+      void connection[Symbol.asyncDispose]();
+    };
+    // The time in which the cluster takes a chunk is no silence of the source.
+    const watchSilence = () =>
+      this.applied === undefined ? setTimeout(giveUp, silenceMs) : undefined;
+    let timer = watchSilence();
     try {
-      yield* data;
+      for await (const chunk of data) {
+        clearTimeout(timer);
+        yield chunk;
+        timer = watchSilence();
+      }
     } catch (error) {
       if (!isDisconnection(error)) throw error;
+    } finally {
+      clearTimeout(timer);
     }
     if (this.applied !== undefined) return;
     throw new RdbError(
       'INVALID',
-      `the connection to ${name} ended during the copy. Look for the reason in its log, such as client-output-buffer-limit; import again, with --flush`,
+      `${problem} during the copy. Look for the reason in its log, such as client-output-buffer-limit; import again, with --flush`,
     );
   }
 }
