@@ -259,7 +259,7 @@ describe('a new cluster', () => {
     });
   }
 
-  it('does not wait for the restore of a deleted cluster', async () => {
+  it('waits for the restore of a deleted cluster, which could replace writes of applications', async () => {
     world.create({ restoreFrom: { from: { s3 } } });
     await world.settle();
     setFinalizers('test/slow');
@@ -267,6 +267,10 @@ describe('a new cluster', () => {
     world.offsetMs += 60_000;
     world.api.objects.nowMs = () => world.nowMs();
     world.create({});
+    await world.settle();
+    expect(openServices()).to.deep.equal(['demo-nodes']);
+    expect(world.condition('Ready')?.message).to.match(/Pod demo-restore-abcde .* host is off/);
+    setFinalizers();
     await world.settle();
     expect(openServices()).to.include('demo');
   });

@@ -41,9 +41,11 @@ export async function observeRestore(context: Context, view: View): Promise<void
   // But a cluster that already serves must not lose its clients because somebody adds the field.
   findings.awaitsRestore = (isNewCluster(cluster) || isClosed) && lacksRestore(context);
   if (!isCancelled || !findings.awaitsRestore) return;
-  const writer =
-    findings.restorePod === undefined ? `Job ${restoreJob}` : `Pod ${findings.restorePod}`;
-  findings.restoreObstacle = `The restore is cancelled, and the Services open when ${writer} has ended`;
+  const end =
+    findings.restorePod === undefined
+      ? `Job ${restoreJob} has ended`
+      : `Pod ${findings.restorePod} has ended. Delete it with --force only if its host is off`;
+  findings.restoreObstacle = `The restore is cancelled, and the Services open when ${end}`;
 }
 
 /** The status has the last state of a Service that somebody has deleted. */
@@ -56,14 +58,11 @@ async function hasClosedService(
   return service === undefined ? status?.awaitsRestore === true : isClosedService(service);
 }
 
-/** Returns the name of a pod that can still write. It can outlive its Job. */
+/** Returns the name of a pod that can still write. It can outlive its Job, and also an earlier cluster with this name. */
 async function findRestorePod(cluster: RDbCluster, view: View): Promise<string | undefined> {
   const { restoreJob } = objectNames(cluster.metadata.name);
   const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
-  // The pod of an earlier cluster with this name can stay for ever, if its host is lost.
-  const { creationTimestamp: begin = '' } = cluster.metadata;
   const pod = pods
-    .filter(({ metadata }) => (metadata.creationTimestamp ?? begin) >= begin)
     .filter((one) => jobNameOf(one) === restoreJob)
     .find(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
   return pod?.metadata.name;
