@@ -73,6 +73,27 @@ describe('the cut-over from several masters', () => {
     }
   });
 
+  for (const [refused, last, isEnded] of [
+    ['nothing', ['CLIENT KILL ID 7', 'CLIENT UNPAUSE'], true],
+    ['KILL', ['CLIENT KILL ID 7', 'CLIENT UNPAUSE'], false],
+    ['ID', ['CLIENT UNPAUSE'], false],
+  ] as const) {
+    it(`prevents or reports the late arrival of a pause, if the source refuses ${refused}`, async () => {
+      await using source = await FakeSource.start({
+        ...{ file: Buffer.alloc(0), commands: [] },
+        answer: ([, name]) => {
+          if (name === refused) return '-NOPERM\r\n';
+          // The connection breaks before the import has a reply.
+          return name === 'PAUSE' ? '?\r\n' : undefined;
+        },
+      });
+      const cutOver = new CutOver(Promise.resolve(), 1);
+      expect(await pauseOf(cutOver, source).catch(String)).to.contain('broke');
+      expect(await cutOver.endPauses(timeoutMs)).to.have.length(isEnded ? 0 : 1);
+      expect(source.received.slice(-last.length)).to.deep.equal(last);
+    });
+  }
+
   for (const hasTakenOver of [true, false]) {
     const name = hasTakenOver ? 'lasts the whole time' : 'ends the pause of all if one fails';
     it(`begins when all are ready, and ${name}`, async () => {
@@ -88,7 +109,7 @@ describe('the cut-over from several masters', () => {
       expect(one.received).to.deep.equal([]);
       await Promise.all([first, pauseOf(cutOver, other)]);
       await (hasTakenOver ? cutOver.renewPauses(timeoutMs) : cutOver.endPauses(timeoutMs));
-      const pause = ['CLIENT PAUSE 600000 WRITE', 'INFO'];
+      const pause = ['CLIENT ID', 'CLIENT PAUSE 600000 WRITE', 'INFO'];
       const received = [pause, hasTakenOver ? pause : 'CLIENT UNPAUSE'].flat();
       expect([one.received, other.received]).to.deep.equal([received, received]);
     });

@@ -5,8 +5,9 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { RdbError } from '../rdb-error.ts';
+import type { Words } from '../redis/command-buffer.ts';
 import type { RedisAddress, RedisConnection } from '../redis/redis-connection.ts';
-import { ReplyError } from '../redis/reply-parser.ts';
+import { type Reply, ReplyError } from '../redis/reply-parser.ts';
 import { connectSource } from './connect-source.ts';
 import { endPauseMs, pauseMs, reconnectMs } from './limits.ts';
 import { retryWhileBusy } from './source-keys.ts';
@@ -25,6 +26,8 @@ export class CutOver {
   #onAllClose: (() => void) | undefined;
   /** Masters that may accept no writes. Undefined: the pause is not confirmed. */
   readonly #paused = new Map<RedisAddress, Pause | undefined>();
+  /** Connections whose CLIENT PAUSE got no reply. The kernel or a proxy can still deliver that command. */
+  readonly #unanswered = new Set<PauseSender>();
 
   /** `isWanted` resolves when the user wants the cluster to take over. Then `waitForPermit` is called for all masters together, and again after a long lag. */
   constructor(isWanted: Promise<void>, masters: number, waitForPermit = async () => {}) {
@@ -75,9 +78,10 @@ export class CutOver {
 
   /** Pauses writes at a master. Rejects with ReplyError if it can't do this. */
   async pause(address: RedisAddress, source: RedisConnection): Promise<void> {
+    const id = await callIfAllowed(source, 'CLIENT', 'ID');
     const untilMs = Date.now() + pauseMs;
     this.#paused.set(address, undefined);
-    await source.call('CLIENT', 'PAUSE', pauseMs, 'WRITE').catch((error: unknown) => {
+    await this.#sendPause(source, { address, id }).catch((error: unknown) => {
       // After other errors, the pause can have begun.
       if (error instanceof ReplyError) this.#paused.delete(address);
       throw error;
@@ -85,13 +89,25 @@ export class CutOver {
     this.#paused.set(address, { ...(await readMaster(source)), untilMs });
   }
 
+  async #sendPause(source: RedisConnection, sender: PauseSender): Promise<void> {
+    this.#unanswered.add(sender);
+    try {
+      await source.call('CLIENT', 'PAUSE', pauseMs, 'WRITE');
+    } catch (error) {
+      if (error instanceof ReplyError) this.#unanswered.delete(sender);
+      throw error;
+    }
+    this.#unanswered.delete(sender);
+  }
+
   /**
    * Begins all pauses again, so that clients have the whole time to change. Returns the names of the masters
    * that can have accepted writes since their first pause.
    */
   async renewPauses(timeoutMs: number): Promise<string[]> {
-    return await this.#askMasters(timeoutMs, async (source, pause) => {
-      await source.call('CLIENT', 'PAUSE', pauseMs, 'WRITE');
+    return await this.#askMasters(timeoutMs, async (source, address) => {
+      const pause = this.#paused.get(address);
+      await this.#sendPause(source, { address, id: await callIfAllowed(source, 'CLIENT', 'ID') });
       const { identity, changes } = await readMaster(source);
       return identity === pause?.identity && changes <= pause.changes && Date.now() < pause.untilMs;
     });
@@ -99,24 +115,35 @@ export class CutOver {
 
   /** Returns the names of the masters that can still be paused. */
   async endPauses(timeoutMs: number): Promise<string[]> {
-    return await this.#askMasters(timeoutMs, async (source) => {
+    return await this.#askMasters(timeoutMs, async (source, address) => {
+      const isFinal = await this.#killSenders(source, address);
       await source.call('CLIENT', 'UNPAUSE');
-      return true;
+      return isFinal;
     });
+  }
+
+  /** Returns false if a late CLIENT PAUSE can still reach this master, and pause it again. */
+  async #killSenders(source: RedisConnection, master: RedisAddress): Promise<boolean> {
+    for (const { address, id } of this.#unanswered) {
+      if (address !== master) continue;
+      if (typeof id !== 'number') return false;
+      if ((await callIfAllowed(source, 'CLIENT', 'KILL', 'ID', id)) === undefined) return false;
+    }
+    return true;
   }
 
   /** Repeats `ask` after errors. Returns the names of the masters for which it has not returned true. */
   async #askMasters(
     timeoutMs: number,
-    ask: (source: RedisConnection, pause: Pause | undefined) => Promise<boolean>,
+    ask: (source: RedisConnection, address: RedisAddress) => Promise<boolean>,
   ): Promise<string[]> {
     // The user may have interrupted the import, but not this.
     const signal = AbortSignal.timeout(endPauseMs);
-    const failures = [...this.#paused].map(async ([address, pause]) => {
+    const failures = [...this.#paused.keys()].map(async (address) => {
       // Keep this function. In the npm package, a `using` directly in the loop would throw an old error again.
       const askOnce = async (): Promise<boolean> => {
         await using source = await connectSource(address, { timeoutMs, signal });
-        return await ask(source, pause);
+        return await ask(source, address);
       };
       while (!signal.aborted) {
         try {
@@ -130,6 +157,20 @@ export class CutOver {
     });
     return (await Promise.all(failures)).flat();
   }
+}
+
+interface PauseSender {
+  readonly address: RedisAddress;
+  /** The reply to CLIENT ID. */
+  readonly id: Reply | undefined;
+}
+
+/** Returns undefined if the source refuses the command. */
+async function callIfAllowed(source: RedisConnection, ...words: Words): Promise<Reply | undefined> {
+  return await source.call(...words).catch((error: unknown) => {
+    if (!(error instanceof ReplyError)) throw error;
+    return undefined;
+  });
 }
 
 /** The replication offset can't show writes, because it also grows during a pause. */

@@ -78,7 +78,7 @@ describe('an import of several masters', function () {
     const expected = 'INVALID: the key "key" in database 0 is different';
     expect(error).to.equal(isDifferent ? expected : undefined);
     return [one, other].map(({ received }) =>
-      received.filter((command) => command.startsWith('CLIENT')),
+      received.filter((command) => command.includes('PAUSE')),
     );
   }
 

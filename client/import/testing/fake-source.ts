@@ -125,6 +125,7 @@ export class FakeSource implements AsyncDisposable {
   #reply(words: readonly string[]): string {
     const [name, section] = words;
     const answer = this.#options.answer(words);
+    if (name === 'CLIENT' && section === 'ID') return answer ?? ':7\r\n';
     if (name === 'SCAN') return answer ?? '*2\r\n+0\r\n*0\r\n';
     if (name !== 'INFO' || answer !== undefined) return answer ?? '+OK\r\n';
     const offset = `master_repl_offset:${firstOffset + this.#stream.length}`;
