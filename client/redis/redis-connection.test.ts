@@ -46,6 +46,20 @@ describe('a connection to Redis', () => {
     expect(await connection.call('PING').catch(String)).to.contain('a reply without a command');
   });
 
+  it('reports the error with which a server refuses it before the first command', async () => {
+    await using server = createServer((socket) =>
+      socket.on('error', () => {}).write('-ERR max number of clients reached\r\n'),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const closed = once(server, 'connection').then(([socket]) => once(socket.resume(), 'close'));
+    const { port } = server.address() as AddressInfo;
+    const options = { timeoutMs: 10_000, signal: new AbortController().signal };
+    await using connection = await RedisConnection.open({ host: '127.0.0.1', port }, options);
+    await closed;
+    const failure = await connection.call('PING').catch(String);
+    expect(failure).to.contain('broke: ERR max number of clients reached');
+  });
+
   it('refuses a reply that announces gigabytes', async () => {
     await using server = createServer((socket) =>
       socket.once('data', () => socket.end('$9999999999\r\n')),

@@ -224,7 +224,12 @@ export class RedisConnection implements AsyncDisposable {
       while (!this.#isStreaming) {
         const reply = this.#parser.next();
         if (reply === undefined) break;
-        if (this.#unanswered === 0) throw new Error('it has sent a reply without a command');
+        if (this.#unanswered === 0) {
+          // A server with too many clients sends an error before it gets a command.
+          const isRefusal = reply instanceof ReplyError;
+          this.#fail(isRefusal ? reply.message : 'it has sent a reply without a command');
+          return;
+        }
         this.#waiting[this.#answered++]?.(reply);
       }
     } catch (error) {
