@@ -16,7 +16,7 @@ import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
 import { isHibernating } from '../plan/judge-hibernation.ts';
-import { lacksRestore } from '../plan/judge-restore.ts';
+import { explainRestoreWait } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { ledShards } from '../plan/serving-copies.ts';
 import { findLeadersOnLostHosts } from '../plan/unready-leaders.ts';
@@ -271,7 +271,8 @@ function findObstacle(
 ): string | undefined {
   const { observed } = context;
   if (isHibernating(context)) return 'The cluster hibernates';
-  if (lacksRestore(context)) return 'The cluster does not have all keys of spec.restoreFrom yet';
+  const restoreWait = explainRestoreWait(context);
+  if (restoreWait !== undefined) return restoreWait;
   const led = ledShards(observed).union(findLeadersOnLostHosts(context));
   if (led.size < observed.shardCount) return 'Some shards have no serving leader';
   // Each one deletes incomplete backups, and that of the other is incomplete.

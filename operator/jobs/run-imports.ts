@@ -15,7 +15,7 @@ import {
 import { limits } from '../limits.ts';
 import { isApiError, type View } from '../object-api.ts';
 import { annotations } from '../object-names.ts';
-import { lacksRestore } from '../plan/judge-restore.ts';
+import { explainRestoreWait } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { allNodesServe } from '../plan/serving-copies.ts';
 import { type Context, requestRecheck, type Tools } from '../reconcile-context.ts';
@@ -133,7 +133,8 @@ async function startImport(
 /** Returns why an import can't begin yet. */
 function findObstacle(context: Context, busy: string | undefined): string | undefined {
   if (context.cluster.spec.hibernate === true) return 'The cluster hibernates';
-  if (lacksRestore(context)) return 'The cluster does not have all keys of spec.restoreFrom yet';
+  const restoreWait = explainRestoreWait(context);
+  if (restoreWait !== undefined) return restoreWait;
   // The Service must lead to all nodes.
   if (!allNodesServe(context.observed)) return 'Some nodes or shards of the cluster are not ready';
   return busy && `RDbImport ${busy} writes into the cluster now`;

@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import { jobPodSelector } from '../jobs/job-pod.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
+import { asImport } from '../jobs/rdbimport.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { defaultSpec, World } from '../testing/world.ts';
@@ -273,6 +274,22 @@ describe('a new cluster', () => {
     setFinalizers();
     await world.settle();
     expect(openServices()).to.include('demo');
+  });
+
+  it('names the restore pod of a deleted cluster to backups and imports that wait for it', async () => {
+    world.create({ restoreFrom: { from: { s3 } } });
+    await world.settle();
+    setFinalizers('test/slow');
+    deleteObject(RDbCluster, 'demo');
+    world.create({});
+    world.createBackup();
+    world.createImport({ server: { name: 'old-redis', key: 'url' } });
+    await world.settle();
+    const backup = asBackup(world.get(resourceTypes.RDbBackup, 'nightly')).status;
+    const takeover = asImport(world.get(resourceTypes.RDbImport, 'takeover')).status;
+    for (const condition of [backup?.conditions?.[1], takeover?.conditions?.[0]]) {
+      expect(condition?.message).to.match(/^Pod demo-restore-abcde .* host is off/);
+    }
   });
 
   it('begins no second restore before a cancelled one has ended', async () => {

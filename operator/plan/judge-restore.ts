@@ -34,6 +34,18 @@ export function lacksRestore({ cluster, findings }: Context): boolean {
   return cluster.spec.restoreFrom !== undefined || isRunning(job) || restorePod !== undefined;
 }
 
+/** Returns why backups and imports wait for a restore. Undefined: they don't. */
+export function explainRestoreWait(context: Context): string | undefined {
+  if (!lacksRestore(context)) return undefined;
+  if (context.cluster.spec.restoreFrom !== undefined) {
+    return 'The cluster does not have all keys of spec.restoreFrom yet';
+  }
+  const { restorePod } = context.findings;
+  return restorePod === undefined
+    ? 'A cancelled restore has not ended'
+    : `Pod ${restorePod} of a cancelled restore can still write into the cluster. Delete it, but use --force only if its host is off`;
+}
+
 function hasEnded(job: KubernetesObject | undefined, how: 'complete' | 'failed'): boolean {
   return job !== undefined && readJobState(job, []).kind === how;
 }
