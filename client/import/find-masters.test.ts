@@ -35,6 +35,7 @@ describe('the check of a Redis Cluster before an import', () => {
     ['INFO cluster', 'cluster_enabled:0', "doesn't lead to exactly one master"],
     ['CLUSTER NODES', 'second :0@0 myself,master [7-<-first]', 'is moving the slot 7'],
     ['CLUSTER INFO', 'cluster_slots_fail:100', 'slots without a working master'],
+    ['CLUSTER INFO', 'cluster_slots_assigned:8192', 'has 8192 slots without a working master'],
   ] as const) {
     it(`advises no flush after "${message}", because nothing has changed`, async () => {
       const error = await findError((asked) => (asked === command ? bulk(reply) : undefined));
@@ -43,6 +44,15 @@ describe('the check of a Redis Cluster before an import', () => {
         .and.to.match(/import again$/);
     });
   }
+
+  it('refuses slots that no cluster can have', async () => {
+    for (const last of [-5, 4e9]) {
+      const error = await findError((asked, slots) =>
+        asked === 'CLUSTER SLOTS' ? slots(last) : undefined,
+      );
+      expect(error).to.contain(`names the invalid slots 0-${last}`);
+    }
+  });
 
   it('refuses masters that name different owners of a slot', async () => {
     expect(await findError(() => undefined)).to.equal(undefined);

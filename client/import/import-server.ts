@@ -1,5 +1,6 @@
 /** Imports the data of a live Redis or Valkey, of one server or of all masters of a Redis Cluster. */
 import { setTimeout as wait } from 'node:timers/promises';
+import { slotCount } from '@r-db/proto/limits.ts';
 import { isValidPort } from '@r-db/proto/ports.ts';
 import type { SlotRange } from '@r-db/proto/slots.ts';
 import { formatAddress } from '../addresses.ts';
@@ -234,7 +235,7 @@ async function listMasters(address: RedisAddress, options: CheckOptions): Promis
     const tls = tlsOfMaster(address, details);
     const name = `${id} ${formatAddress(found)}`;
     const slots = masters.get(name)?.slots ?? [];
-    slots.push({ firstSlot: Number(first), lastSlot: Number(last) });
+    slots.push(parseSlotRange(source, [first, last]));
     masters.set(name, { ...found, tls, id: String(id), slots });
   }
   const slotOwners = owners.sort().join();
@@ -243,6 +244,17 @@ async function listMasters(address: RedisAddress, options: CheckOptions): Promis
     isCluster: true,
     senderId: /^(\S+) \S+ myself\b/m.exec(nodes)?.[1],
   };
+}
+
+function parseSlotRange({ name }: RedisConnection, ends: readonly unknown[]): SlotRange {
+  const [firstSlot = -1, lastSlot = -1] = ends.map(Number);
+  if (0 <= firstSlot && firstSlot <= lastSlot && lastSlot < slotCount) {
+    return { firstSlot, lastSlot };
+  }
+  throw new RdbError(
+    'INVALID',
+    `${name} names the invalid slots ${firstSlot}-${lastSlot} in CLUSTER SLOTS: import without a proxy, or import its RDB file`,
+  );
 }
 
 /** A Sentinel refuses replicas and lists no databases, so a scan would succeed without any key. */
@@ -254,11 +266,16 @@ async function requireNoSentinel(source: RedisConnection): Promise<void> {
   );
 }
 
-/** CLUSTER SLOTS also lists slots that nobody serves, and a scan would silently miss their keys. */
+/** CLUSTER SLOTS lists the slots of a failed master, and omits those of a forgotten one. Their keys would be missing. */
 async function requireServedSlots(source: RedisConnection, { retry }: CheckOptions): Promise<void> {
   const state = String(await ask(source, 'CLUSTER', 'INFO'));
-  const [, failed] = /^cluster_slots_fail:([1-9]\d*)/m.exec(state) ?? [];
-  if (failed === undefined) return;
+  // A cluster without any slot gets other advice.
+  const assigned = Number(propertyIn(state, 'cluster_slots_assigned')) || slotCount;
+  const failed = Math.max(
+    Number(propertyIn(state, 'cluster_slots_fail') ?? 0),
+    slotCount - assigned,
+  );
+  if (failed === 0) return;
   throw new RdbError(
     'INVALID',
     `${source.name} has ${failed} slots without a working master, so keys can be missing: repair it, and ${retry}`,
