@@ -190,7 +190,7 @@ const replyMode: Subcommand = {
 const noEvict = onOff('NO-EVICT', 'Protect current client connection from eviction.', 'noEvict');
 const noTouch = onOff(
   'NO-TOUCH',
-  'Commands of this connection do not count as use of keys.',
+  'Has no effect: commands of this connection still count as use of keys.',
   'noTouch',
 );
 
