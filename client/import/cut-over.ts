@@ -122,7 +122,7 @@ export class CutOver {
     });
   }
 
-  /** Returns false if a late CLIENT PAUSE can still reach this master, and pause it again. */
+  /** Closes the connections with an unanswered CLIENT PAUSE. Returns false if that command can still arrive. */
   async #killSenders(source: RedisConnection, master: RedisAddress): Promise<boolean> {
     for (const { address, id } of this.#unanswered) {
       if (address !== master) continue;

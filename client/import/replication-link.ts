@@ -169,7 +169,7 @@ export class ReplicationLink implements AsyncDisposable {
       problem = `${connection.name} has sent nothing for ${silenceMs / 1000} s`;
       void connection[Symbol.asyncDispose]();
     };
-    // The time in which the cluster takes a chunk is no silence of the source.
+    // The timer stops while the caller writes a chunk, because a slow cluster must not end the copy.
     const watchSilence = () =>
       this.applied === undefined ? setTimeout(giveUp, silenceMs) : undefined;
     let timer = watchSilence();

@@ -5,7 +5,7 @@ import type { View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import type { Context } from '../reconcile-context.ts';
 import { importJobSuffix } from './import-job.ts';
-import { isRunning, jobNameOf } from './job-state.ts';
+import { endPodAdvice, isRunning, jobNameOf } from './job-state.ts';
 
 /** True while a restore or an import runs. Its Job can fail if a pod ends. */
 export async function isBeingFilled({ cluster }: Context, view: View): Promise<boolean> {
@@ -31,8 +31,7 @@ export async function findWriterObstacle(
     const job = jobNameOf(pod);
     if (job !== restoreJob && !job?.endsWith(importJobSuffix)) continue;
     if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') continue;
-    const problem = `Pod ${pod.metadata.name} of an earlier Job can still write into the cluster`;
-    return `${problem}. Delete it, but use --force only if its host is off`;
+    return `Pod ${pod.metadata.name} of an earlier Job can still write into the cluster. ${endPodAdvice}`;
   }
   return undefined;
 }

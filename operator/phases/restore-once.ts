@@ -3,7 +3,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { checkOwnership, deleteOwnObject, tryWrite } from '../apply-object.ts';
 import { buildRestoreJob, type RestoreSource } from '../jobs/backup-job.ts';
 import { findWriterObstacle } from '../jobs/filling-jobs.ts';
-import { isRunning, jobNameOf, readJobState } from '../jobs/job-state.ts';
+import { endPodAdvice, isRunning, jobNameOf, readJobState } from '../jobs/job-state.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
 import { type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
@@ -44,7 +44,7 @@ export async function observeRestore(context: Context, view: View): Promise<void
   const end =
     findings.restorePod === undefined
       ? `Job ${restoreJob} has ended`
-      : `Pod ${findings.restorePod} has ended. Delete it with --force only if its host is off`;
+      : `Pod ${findings.restorePod} has ended. ${endPodAdvice}`;
   findings.restoreObstacle = `The restore is cancelled, and the Services open when ${end}`;
 }
 

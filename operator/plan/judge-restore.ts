@@ -1,6 +1,6 @@
 /** Judges the restore with which a cluster begins. */
 import { type NewCondition, newCondition } from '../condition-format.ts';
-import { isRunning, readJobState } from '../jobs/job-state.ts';
+import { endPodAdvice, isRunning, readJobState } from '../jobs/job-state.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -43,7 +43,7 @@ export function explainRestoreWait(context: Context): string | undefined {
   const { restorePod } = context.findings;
   return restorePod === undefined
     ? 'A cancelled restore has not ended'
-    : `Pod ${restorePod} of a cancelled restore can still write into the cluster. Delete it, but use --force only if its host is off`;
+    : `Pod ${restorePod} of a cancelled restore can still write into the cluster. ${endPodAdvice}`;
 }
 
 function hasEnded(job: KubernetesObject | undefined, how: 'complete' | 'failed'): boolean {
