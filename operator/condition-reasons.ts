@@ -65,7 +65,7 @@ export const reasons = {
     AwaitingRestore: {
       status: false,
       meaning:
-        'The cluster does not have all keys of spec.restoreFrom yet, or a cancelled restore has not ended. So its Services accept no clients. The restore can also belong to a deleted cluster with this name.',
+        'The cluster does not have all keys of spec.restoreFrom yet, or a cancelled restore has not ended. So its Services accept no clients. They also wait for a restore or an import of a deleted cluster with this name.',
       action: 'See the message, and the condition Restored.',
     },
     ReplacingNodes: {

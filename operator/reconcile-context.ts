@@ -157,8 +157,8 @@ export interface Findings {
   readonly volumeProblems: string[];
   /** The Job of `spec.restoreFrom`. */
   restoreJob?: KubernetesObject | undefined;
-  /** The name of a pod of a restore, until it has ended. It can belong to an earlier cluster with this name. */
-  restorePod?: string | undefined;
+  /** The result of `findAwaitedPod`. */
+  awaitedPod?: string | undefined;
   /** Why that Job or its pod can't begin yet, or why its cancellation has not ended. */
   restoreObstacle?: string | undefined;
   /** Whether applications can't connect yet, because the restore is not complete. */

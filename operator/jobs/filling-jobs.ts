@@ -3,6 +3,7 @@ import { labelNames } from '@r-db/proto/leases.ts';
 import { keyOf, type Pod } from '../kubernetes-objects.ts';
 import type { View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
+import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { importJobSuffix } from './import-job.ts';
 import { endPodAdvice, isRunning, jobNameOf } from './job-state.ts';
@@ -25,13 +26,35 @@ export async function findWriterObstacle(
   { cluster }: Context,
   view: View,
 ): Promise<string | undefined> {
+  const [pod] = await listWriterPods(cluster, view);
+  return pod && describeWriterPod(pod.metadata.name);
+}
+
+/**
+ * Returns the name of a pod that must end before clients connect: that of a restore, or that of an
+ * import into a deleted cluster with this name. Other imports run beside clients.
+ */
+export async function findAwaitedPod(cluster: RDbCluster, view: View): Promise<string | undefined> {
+  const { name, creationTimestamp = '' } = cluster.metadata;
+  const pod = (await listWriterPods(cluster, view)).find(
+    (one) =>
+      jobNameOf(one) === objectNames(name).restoreJob ||
+      Date.parse(one.metadata.creationTimestamp ?? '') < Date.parse(creationTimestamp),
+  );
+  return pod?.metadata.name;
+}
+
+export function describeWriterPod(name: string): string {
+  return `Pod ${name} of an earlier Job can still write into the cluster. ${endPodAdvice}`;
+}
+
+/** Returns the pods of restores and imports that have not ended. */
+async function listWriterPods(cluster: RDbCluster, view: View): Promise<Pod[]> {
   const { restoreJob } = objectNames(cluster.metadata.name);
   const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
-  for (const pod of pods) {
+  return pods.filter((pod) => {
     const job = jobNameOf(pod);
-    if (job !== restoreJob && !job?.endsWith(importJobSuffix)) continue;
-    if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') continue;
-    return `Pod ${pod.metadata.name} of an earlier Job can still write into the cluster. ${endPodAdvice}`;
-  }
-  return undefined;
+    const hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
+    return !hasEnded && (job === restoreJob || job?.endsWith(importJobSuffix));
+  });
 }

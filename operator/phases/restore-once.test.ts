@@ -219,11 +219,10 @@ describe('a new cluster', () => {
     });
   }
 
+  const setFinalizersOf = (name: string, finalizers: string[]) =>
+    world.edit(Pod, name, (pod) => ({ ...pod, metadata: { ...pod.metadata, finalizers } }));
   const setFinalizers = (...finalizers: string[]) =>
-    world.edit(Pod, 'demo-restore-abcde', (pod) => ({
-      ...pod,
-      metadata: { ...pod.metadata, finalizers },
-    }));
+    setFinalizersOf('demo-restore-abcde', finalizers);
   const deleteObject = (resource: typeof Job, name: string) =>
     world.api.objects.delete(resource, world.get(resource, name) as never);
 
@@ -273,6 +272,33 @@ describe('a new cluster', () => {
     expect(world.condition('Ready')?.message).to.match(/Pod demo-restore-abcde .* host is off/);
     setFinalizers();
     await world.settle();
+    expect(openServices()).to.include('demo');
+  });
+
+  it('waits for the import into a deleted cluster, which could replace writes of applications', async () => {
+    world.create({});
+    world.createImport({ server: { name: 'old-redis', key: 'url' } });
+    await world.settle();
+    const pod = 'takeover-import-abcde';
+    setFinalizersOf(pod, ['test/slow']);
+    deleteObject(resourceTypes.RDbImport, 'takeover');
+    deleteObject(RDbCluster, 'demo');
+    world.offsetMs += 60_000;
+    world.api.objects.nowMs = () => world.nowMs();
+    world.create({});
+    await world.settle();
+    expect(openServices()).to.deep.equal(['demo-nodes']);
+    expect(world.condition('Ready')?.message).to.match(/Pod takeover-import-abcde .* host is off/);
+    setFinalizersOf(pod, []);
+    await world.settle();
+    expect(openServices()).to.include('demo');
+  });
+
+  it('does not wait for an import that was created together with it', async () => {
+    world.create({});
+    world.createImport({ server: { name: 'old-redis', key: 'url' } });
+    await world.settle();
+    expect(world.find(Pod, 'takeover-import-abcde')).not.to.equal(undefined);
     expect(openServices()).to.include('demo');
   });
 

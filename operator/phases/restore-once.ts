@@ -2,16 +2,16 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { checkOwnership, deleteOwnObject, tryWrite } from '../apply-object.ts';
 import { buildRestoreJob, type RestoreSource } from '../jobs/backup-job.ts';
-import { findWriterObstacle } from '../jobs/filling-jobs.ts';
-import { endPodAdvice, isRunning, jobNameOf, readJobState } from '../jobs/job-state.ts';
+import { findAwaitedPod, findWriterObstacle } from '../jobs/filling-jobs.ts';
+import { isRunning, readJobState } from '../jobs/job-state.ts';
 import { asBackup } from '../jobs/rdbbackup.ts';
 import { deletePendingJob, differsFromJob, explainStart } from '../jobs/write-jobs.ts';
-import { type KubernetesObject, keyOf, type Pod } from '../kubernetes-objects.ts';
+import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { isApiError, type View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
 import { isOwn } from '../observe-cluster.ts';
 import { isNewCluster } from '../plan/current-assignments.ts';
-import { lacksRestore, wasRestored } from '../plan/judge-restore.ts';
+import { explainRestoreWait, lacksRestore, wasRestored } from '../plan/judge-restore.ts';
 import { imageOf } from '../plan/node-image.ts';
 import { allNodesServe } from '../plan/serving-copies.ts';
 import type { RDbCluster, SpecRestore } from '../rdbcluster.ts';
@@ -36,16 +36,11 @@ export async function observeRestore(context: Context, view: View): Promise<void
   const job = await source.get(resourceTypes.Job, { namespace, name: restoreJob });
   // The Job of an earlier cluster with this name has filled only that one.
   if (job !== undefined && isOwn(cluster, job)) findings.restoreJob = job;
-  findings.restorePod = await findRestorePod(cluster, view);
+  findings.awaitedPod = await findAwaitedPod(cluster, view);
   // An application would miss keys, and its first write would make the Job refuse the cluster.
   // But a cluster that already serves must not lose its clients because somebody adds the field.
   findings.awaitsRestore = (isNewCluster(cluster) || isClosed) && lacksRestore(context);
-  if (!isCancelled || !findings.awaitsRestore) return;
-  const end =
-    findings.restorePod === undefined
-      ? `Job ${restoreJob} has ended`
-      : `Pod ${findings.restorePod} has ended. ${endPodAdvice}`;
-  findings.restoreObstacle = `The restore is cancelled, and the Services open when ${end}`;
+  if (isCancelled && findings.awaitsRestore) findings.restoreObstacle = explainRestoreWait(context);
 }
 
 /** The status has the last state of a Service that somebody has deleted. */
@@ -56,16 +51,6 @@ async function hasClosedService(
   const key = { namespace: metadata.namespace, name: objectNames(metadata.name).clientService };
   const service = await source.get(resourceTypes.Service, key);
   return service === undefined ? status?.awaitsRestore === true : isClosedService(service);
-}
-
-/** Returns the name of a pod that can still write. It can outlive its Job, and also an earlier cluster with this name. */
-async function findRestorePod(cluster: RDbCluster, view: View): Promise<string | undefined> {
-  const { restoreJob } = objectNames(cluster.metadata.name);
-  const pods = (await view.listOfCluster(resourceTypes.Pod, keyOf(cluster))) as readonly Pod[];
-  const pod = pods
-    .filter((one) => jobNameOf(one) === restoreJob)
-    .find(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
-  return pod?.metadata.name;
 }
 
 export async function restoreOnce(context: Context, view: View): Promise<void> {

@@ -1,6 +1,7 @@
 /** Judges the restore with which a cluster begins. */
 import { type NewCondition, newCondition } from '../condition-format.ts';
-import { endPodAdvice, isRunning, readJobState } from '../jobs/job-state.ts';
+import { describeWriterPod } from '../jobs/filling-jobs.ts';
+import { isRunning, readJobState } from '../jobs/job-state.ts';
 import type { KubernetesObject } from '../kubernetes-objects.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
@@ -25,25 +26,25 @@ export function wasRestored({ status }: RDbCluster): boolean {
 }
 
 /**
- * True while `spec.restoreFrom` lacks keys, or a cancelled restore has not ended. A backup would then replace
+ * True while `spec.restoreFrom` lacks keys, or an earlier Job can still write. A backup would then replace
  * good ones, and even the one that the restore needs.
  */
 export function lacksRestore({ cluster, findings }: Context): boolean {
-  const { restoreJob: job, restorePod } = findings;
+  const { restoreJob: job, awaitedPod } = findings;
   if (wasRestored(cluster) || hasEnded(job, 'complete')) return false;
-  return cluster.spec.restoreFrom !== undefined || isRunning(job) || restorePod !== undefined;
+  return cluster.spec.restoreFrom !== undefined || isRunning(job) || awaitedPod !== undefined;
 }
 
-/** Returns why backups and imports wait for a restore. Undefined: they don't. */
+/** Returns why clients, backups and imports wait for a restore. Undefined: they don't. */
 export function explainRestoreWait(context: Context): string | undefined {
   if (!lacksRestore(context)) return undefined;
   if (context.cluster.spec.restoreFrom !== undefined) {
     return 'The cluster does not have all keys of spec.restoreFrom yet';
   }
-  const { restorePod } = context.findings;
-  return restorePod === undefined
-    ? 'A cancelled restore has not ended'
-    : `Pod ${restorePod} of a cancelled restore can still write into the cluster. ${endPodAdvice}`;
+  const { awaitedPod, restoreJob } = context.findings;
+  return awaitedPod === undefined
+    ? `Job ${restoreJob?.metadata.name} of a cancelled restore has not ended`
+    : describeWriterPod(awaitedPod);
 }
 
 function hasEnded(job: KubernetesObject | undefined, how: 'complete' | 'failed'): boolean {
