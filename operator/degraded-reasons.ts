@@ -83,6 +83,12 @@ export const degradedReasons = {
     action:
       'Read the log of the pod. Allow connections to the API server, or wait for new tokens if the ServiceAccount was deleted.',
   },
+  NodesUnreachable: {
+    status: true,
+    meaning:
+      'Pods are ready, but their nodes have neither answered the operator nor renewed their Leases for a minute. They get no copies, and are replaced like nodes that are away.',
+    action: 'Repair the network of the pod, or drain its host.',
+  },
   CopiesStalled: {
     status: true,
     meaning:

@@ -69,6 +69,8 @@ export const events = {
   MemoryLow: 'A node uses more than 85 % of its memory budget.',
   CopiesStalled: 'Copies on ready nodes do not get in sync. The message names the nodes.',
   NodesCutOff: 'Nodes can not use the API server. The message names them.',
+  NodesUnreachable:
+    'Ready pods neither answer the operator nor renew their Leases. The message names them.',
   DiskFailing:
     'The volume of a node is full, returns errors, hangs or is too slow. The message names the node.',
   MemoryFull: 'A node has used up its memory budget and refuses writes.',

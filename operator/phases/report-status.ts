@@ -138,6 +138,7 @@ const eventRules: readonly EventRule[] = [
   { condition: 'Degraded', reason: 'PodsNotCreated', event: 'PodsNotCreated', type: 'Warning' },
   { condition: 'Degraded', reason: 'CopiesStalled', event: 'CopiesStalled', type: 'Warning' },
   { condition: 'Degraded', reason: 'NodesCutOff', event: 'NodesCutOff', type: 'Warning' },
+  { condition: 'Degraded', reason: 'NodesUnreachable', event: 'NodesUnreachable', type: 'Warning' },
   { condition: 'Degraded', reason: 'DiskFailing', event: 'DiskFailing', type: 'Warning' },
   { condition: 'Degraded', reason: 'HostsLost', event: 'HostsLost', type: 'Warning' },
   {

@@ -11,6 +11,7 @@ import type { RDbCluster } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isReady } from './pod-health.ts';
 import { type Copies, copiesOf } from './serving-copies.ts';
+import { findUnreachableNodes } from './unreachable-nodes.ts';
 
 export function toPlanNodes(
   observed: Observed,
@@ -26,16 +27,11 @@ export function toPlanNodes(
 }
 
 /**
- * Nodes that should get no copies now, because they have not been ready for some time. A node that
- * joins a running cluster gets none before it is ready.
+ * Nodes that should get no copies now, because they have not been ready or reachable for some time.
+ * A node that joins a running cluster gets none before it is ready.
  */
-export function awayNodes({
-  observed,
-  cluster,
-  tools,
-  findings,
-  nowMs,
-}: Context): ReadonlySet<string> {
+export function awayNodes(context: Context): ReadonlySet<string> {
+  const { observed, cluster, tools, findings, nowMs } = context;
   const contents = [...observed.shards.values()].map(({ content }) => content);
   const isAssigned = (node: string) =>
     contents.some((content) => content === undefined || content.assignment.includes(node));
@@ -49,7 +45,7 @@ export function awayNodes({
     if (leftMs > 0) requestRecheck(findings, leftMs);
     return leftMs <= 0 || (!isNewCluster(cluster) && !isAssigned(name));
   });
-  return new Set(away.map(({ name }) => name));
+  return new Set([...away.map(({ name }) => name), ...findUnreachableNodes(context)]);
 }
 
 /** True if the cluster has never been available. So it can't contain much data. */

@@ -1,8 +1,8 @@
 /**
  * Finds nodes whose copies must move to other nodes, although the cluster keeps these nodes.
  *
- * - A node that has been away for `spec.failover.replaceNodeAfterSeconds`: other nodes get copies
- *   of its shards, so that the cluster can lose another node.
+ * - A node that has been away or unreachable for `spec.failover.replaceNodeAfterSeconds`: other
+ *   nodes get copies of its shards, so that the cluster can lose another node.
  * - With one copy of each shard: the next pod to replace, and pods on cordoned hosts. Their data
  *   would be lost with them.
  */
@@ -13,6 +13,7 @@ import { planReplacement } from './plan-replacement.ts';
 import { conditionOf, isReady, isTerminating, passesProbe } from './pod-health.ts';
 import { awaitProbation } from './probation.ts';
 import { neededNodes, remainingNodes } from './remaining-nodes.ts';
+import { unreachableSinceMs } from './unreachable-nodes.ts';
 
 export function findEvacuations(context: Context): ReadonlySet<string> {
   const { observed, cluster } = context;
@@ -39,7 +40,7 @@ function nodesAwayForLong(context: Context): string[] {
   const { observed, cluster, findings, nowMs } = context;
   const waitMs = cluster.spec.failover.replaceNodeAfterSeconds * 1000;
   return neededNodes(observed).flatMap((node) => {
-    const sinceMs = awaySinceMs(context, node);
+    const sinceMs = awaySinceMs(context, node) ?? unreachableSinceMs(context, node);
     if (sinceMs === undefined) return [];
     const leftMs = sinceMs + waitMs - nowMs;
     if (leftMs > 0) requestRecheck(findings, Math.min(leftMs, limits.resyncMs));

@@ -20,6 +20,7 @@ import { failingDisksText } from './failing-disks.ts';
 import { isLoss } from './lost-shards.ts';
 import type { ShardSummary } from './shard-summary.ts';
 import { stalledNodesText } from './stalled-nodes.ts';
+import { unreachableText } from './unreachable-nodes.ts';
 
 export function judgeDegraded(
   context: Context,
@@ -58,6 +59,8 @@ export function judgeDegraded(
   if (keptTemplate !== undefined) faults.push(['NodesUnhealthy', keptTemplate]);
   const cutOff = cutOffText(context);
   if (cutOff !== undefined) faults.push(['NodesCutOff', cutOff]);
+  const unreachable = unreachableText(context);
+  if (unreachable !== undefined) faults.push(['NodesUnreachable', unreachable]);
   const deletedClaims = deletedClaimsText(observed);
   if (deletedClaims !== undefined) faults.push(['ClaimsDeleted', deletedClaims]);
   if (memory?.status === true) faults.push(['MemoryFull', memory.message]);

@@ -9,6 +9,7 @@ import { unitsRoundedUp } from '../quantity.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isReady } from './pod-health.ts';
 import { copiesOf } from './serving-copies.ts';
+import { findUnreachableNodes } from './unreachable-nodes.ts';
 
 /** Returns the name of the target for each copy that a ready node is receiving. `places`: how many nodes of each assignment count. */
 export function listCopyTargets(
@@ -25,8 +26,13 @@ export function listCopyTargets(
   });
 }
 
-/** Returns the nodes that have lacked copies for longer than all of their data would need. */
+/** Returns the ready nodes that complete no copies. An unreachable node counts without a further wait. */
 export function findStalledNodes(context: Context): string[] {
+  return [...new Set([...findOverdueNodes(context), ...findUnreachableNodes(context)])];
+}
+
+/** Returns the nodes that have lacked copies for longer than all of their data would need. */
+function findOverdueNodes(context: Context): string[] {
   const { observed, cluster, tools, findings, nowMs } = context;
   // A repair moves a stalled node behind its replacement. It must not look healthy there.
   const targets = new Set(listCopyTargets(observed, Number.POSITIVE_INFINITY));
@@ -56,11 +62,12 @@ function slowestCopyMs({ observed, cluster, figures }: Context, node: string): n
   return (1000 * bytes) / Math.min(share, limits.slowCopyBytesPerSecond);
 }
 
-/** Returns undefined if no node is stalled. A failing disk has its own text. */
+/** Returns undefined if no node is stalled. Failing disks and unreachable nodes have their own texts. */
 export function stalledNodesText(context: Context): string | undefined {
   const { figures, cluster } = context;
-  const names = findStalledNodes(context).filter(
-    (name) => figures?.nodes.get(name)?.isDiskFailing !== true,
+  const unreachable = findUnreachableNodes(context);
+  const names = findOverdueNodes(context).filter(
+    (name) => figures?.nodes.get(name)?.isDiskFailing !== true && !unreachable.includes(name),
   );
   if (names.length === 0) return undefined;
   return (

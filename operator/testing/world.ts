@@ -71,6 +71,8 @@ export class World<Api extends WorldApi = FakeApi> implements AsyncDisposable {
   readonly view: View;
   /** If true, nodes without an entry in `answers` don't answer. */
   silent = false;
+  /** Nodes that don't answer the requests for their figures. */
+  readonly unanswering = new Set<string>();
   /** Answers of nodes about their replicas, by name. */
   readonly answers = new Map<string, NodeReplicas>();
   /** Answer of the pods of imports. */
@@ -212,7 +214,9 @@ export class World<Api extends WorldApi = FakeApi> implements AsyncDisposable {
       isDiskFailing: false,
     };
     const nodes = new Map(
-      this.list(resourceTypes.Pod).map(({ metadata }) => [metadata.name, load]),
+      this.list(resourceTypes.Pod)
+        .filter(({ metadata }) => !this.unanswering.has(metadata.name))
+        .map(({ metadata }) => [metadata.name, load]),
     );
     return { collectedMs: this.nowMs(), shards, nodes };
   }

@@ -1,0 +1,47 @@
+/**
+ * Finds nodes whose pods are ready, although they are cut off from everything but their kubelet.
+ * Such a node can't know whether others serve, so its probe still succeeds.
+ */
+import { nodeLeaseDurationSeconds } from '@r-db/proto/leases.ts';
+import { namesText } from '../condition-format.ts';
+import type { ObservedNode } from '../observe-cluster.ts';
+import { type Context, requestRecheck } from '../reconcile-context.ts';
+import { isReady } from './pod-health.ts';
+
+/**
+ * Returns since when the node has neither answered the operator nor renewed its Lease.
+ * Undefined: it has done one of them within the duration of that Lease.
+ */
+export function unreachableSinceMs(
+  { cluster, figures, tools, findings, nowMs }: Context,
+  { name, pod, lease }: ObservedNode,
+): number | undefined {
+  // If no node answers, the operator itself is probably cut off.
+  const isSilent = isReady(pod) && figures?.nodes.size && !figures.nodes.has(name);
+  // The clock of the node can differ, so only a change of its time counts.
+  const state = isSilent ? `silent since ${lease?.content?.renewTimeMs}` : 'reachable';
+  const subject = `${cluster.metadata.uid}/${name} is unreachable`;
+  const sinceMs = tools.history.unchangedSinceMs(subject, state, nowMs);
+  if (!isSilent) return undefined;
+  const leftMs = sinceMs + nodeLeaseDurationSeconds * 1_000 - nowMs;
+  if (leftMs <= 0) return sinceMs;
+  requestRecheck(findings, leftMs);
+  return undefined;
+}
+
+/** Returns their names, in the order of the ordinals. */
+export function findUnreachableNodes(context: Context): string[] {
+  return context.observed.nodes
+    .filter((node) => unreachableSinceMs(context, node) !== undefined)
+    .map(({ name }) => name);
+}
+
+/** Returns undefined if no node is unreachable. */
+export function unreachableText(context: Context): string | undefined {
+  const names = findUnreachableNodes(context);
+  if (names.length === 0) return undefined;
+  return (
+    `The operator can't reach ${namesText(names)}, and sees no renewal of the node Lease. Check the network of the pod, ` +
+    `and read its log: kubectl -n ${context.cluster.metadata.namespace} logs ${names[0]}`
+  );
+}
