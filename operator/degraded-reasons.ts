@@ -86,7 +86,7 @@ export const degradedReasons = {
   NodesUnreachable: {
     status: true,
     meaning:
-      'Pods are ready, but their nodes have neither answered the operator nor renewed their Leases for a minute. They get no copies, and are replaced like nodes that are away.',
+      'Pods are ready, but their nodes have neither answered the operator nor renewed their Leases for a minute. New copies avoid them, and they are replaced like nodes that are away.',
     action: 'Repair the network of the pod, or drain its host.',
   },
   CopiesStalled: {

@@ -11,7 +11,7 @@ import type { RDbCluster } from '../rdbcluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isReady } from './pod-health.ts';
 import { type Copies, copiesOf } from './serving-copies.ts';
-import { findUnreachableNodes } from './unreachable-nodes.ts';
+import { findSuspectNodes } from './unreachable-nodes.ts';
 
 export function toPlanNodes(
   observed: Observed,
@@ -45,7 +45,7 @@ export function awayNodes(context: Context): ReadonlySet<string> {
     if (leftMs > 0) requestRecheck(findings, leftMs);
     return leftMs <= 0 || (!isNewCluster(cluster) && !isAssigned(name));
   });
-  return new Set([...away.map(({ name }) => name), ...findUnreachableNodes(context)]);
+  return new Set([...away.map(({ name }) => name), ...findSuspectNodes(context)]);
 }
 
 /** True if the cluster has never been available. So it can't contain much data. */

@@ -57,6 +57,14 @@ describe('a ready node that is cut off from everything', () => {
     expect(countAssignedCopies()).to.equal(8);
   });
 
+  it('gets no copies after a restart of the operator', async () => {
+    await cutOffNode({ replicationFactor: 2, minInSyncReplicas: 2 });
+    await world.passMinutes(2);
+    world.restartOperator();
+    await world.passMinutes(0);
+    expect(countAssignedCopies()).to.equal(0);
+  });
+
   for (const replicationFactor of [1, 3]) {
     it(`is reported, and keeps its ${replicationFactor === 1 ? 'only ' : ''}copies if no other node can get them`, async () => {
       world.create({ shards: 12, replicationFactor });

@@ -12,12 +12,10 @@ import { isReady } from './pod-health.ts';
  * Returns since when the node has neither answered the operator nor renewed its Lease.
  * Undefined: it has done one of them within the duration of that Lease.
  */
-export function unreachableSinceMs(
-  { cluster, figures, tools, findings, nowMs }: Context,
-  { name, pod, lease }: ObservedNode,
-): number | undefined {
-  // If no node answers, the operator itself is probably cut off.
-  const isSilent = isReady(pod) && figures?.nodes.size && !figures.nodes.has(name);
+export function unreachableSinceMs(context: Context, node: ObservedNode): number | undefined {
+  const { cluster, tools, findings, nowMs } = context;
+  const { name, lease } = node;
+  const isSilent = lacksAnswer(context, node);
   // The clock of the node can differ, so only a change of its time counts.
   const state = isSilent ? `silent since ${lease?.content?.renewTimeMs}` : 'reachable';
   const subject = `${cluster.metadata.uid}/${name} is unreachable`;
@@ -36,6 +34,16 @@ export function findUnreachableNodes(context: Context): string[] {
     .map(({ name }) => name);
 }
 
+/**
+ * Returns the unreachable nodes, and those that can turn out so because the operator has seen no sign of life.
+ * A restarted operator must not rely on such a node during the minute that it needs to be sure.
+ */
+export function findSuspectNodes(context: Context): string[] {
+  return context.observed.nodes
+    .filter((node) => !hasSeenRenewal(context, node) && lacksAnswer(context, node))
+    .map(({ name }) => name);
+}
+
 /** Returns undefined if no node is unreachable. */
 export function unreachableText(context: Context): string | undefined {
   const names = findUnreachableNodes(context);
@@ -44,4 +52,20 @@ export function unreachableText(context: Context): string | undefined {
     `The operator can't reach ${namesText(names)}, and sees no renewal of the node Lease. Check the network of the pod, ` +
     `and read its log: kubectl -n ${context.cluster.metadata.namespace} logs ${names[0]}`
   );
+}
+
+/** If no node answers, the operator itself is probably cut off. */
+function lacksAnswer({ figures }: Context, { name, pod }: ObservedNode): boolean {
+  return isReady(pod) && Boolean(figures?.nodes.size) && !figures?.nodes.has(name);
+}
+
+/** True if the Lease has changed within its duration. Call this for nodes that answer, too. */
+function hasSeenRenewal(
+  { cluster, tools: { history }, nowMs }: Context,
+  { name, lease }: ObservedNode,
+): boolean {
+  const subject = `${cluster.metadata.uid}/${name} renews its Lease`;
+  const changedMs = history.unchangedSinceMs(subject, `${lease?.content?.renewTimeMs}`, nowMs);
+  const hasChanged = changedMs > history.firstNoticedMs(subject, nowMs);
+  return hasChanged && nowMs - changedMs < nodeLeaseDurationSeconds * 1_000;
 }
