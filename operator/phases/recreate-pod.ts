@@ -8,6 +8,7 @@ import { awaitedSecretsText } from '../plan/awaited-secrets.ts';
 import { findCutOffNodes } from '../plan/cut-off-nodes.ts';
 import { planEvictions } from '../plan/evictions.ts';
 import { isReady } from '../plan/pod-health.ts';
+import { findSuspectMembers } from '../plan/unreachable-nodes.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 
 interface Recreation {
@@ -19,9 +20,12 @@ interface Recreation {
 
 /** Whether a new pod would have its Secrets, and all nodes except `ignoredNode` can take over shards. */
 export function canRecreatePod(context: Context, ignoredNode?: string): boolean {
+  const own = context.observed.nodes.find(({ name }) => name === ignoredNode);
+  // A pod that is not ready serves no clients, and the new template can be its repair.
+  const suspects = own === undefined || isReady(own.pod) ? findSuspectMembers(context) : [];
   return (
     awaitedSecretsText(context) === undefined &&
-    findCutOffNodes(context).every((node) => node === ignoredNode)
+    [...findCutOffNodes(context), ...suspects].every((node) => node === ignoredNode)
   );
 }
 

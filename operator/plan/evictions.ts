@@ -6,6 +6,7 @@
  * its host is cordoned, which `kubectl drain` does first.
  *
  * No pod may go while a node is cut off from the API server or a shard has no Lease, because hand-overs need both.
+ * If an unreachable node is still in sync, only its own pod may go.
  */
 import { listHolders } from '@r-db/proto/leases.ts';
 import { type NewCondition, namesText, newCondition, rangesText } from '../condition-format.ts';
@@ -20,6 +21,7 @@ import { isReady, isTerminating, mayRun } from './pod-health.ts';
 import { isNodeNeeded, remainingNodes } from './remaining-nodes.ts';
 import { copiesOf } from './serving-copies.ts';
 import { findStalledNodes } from './stalled-nodes.ts';
+import { findSuspectMembers, findSuspectNodes } from './unreachable-nodes.ts';
 import { awaitsReadyTarget, wantedPlacement } from './wanted-placement.ts';
 
 export interface Evictions {
@@ -33,6 +35,8 @@ export interface Evictions {
   readonly moving?: readonly string[];
   /** Nodes whose pods the budget leaves out, usually because no shard needs them. */
   readonly exempt?: readonly string[];
+  /** Nodes that keep the budget closed, because they are in sync but seem unreachable. */
+  readonly suspects?: readonly string[];
   /** An exempt pod has only copies that fit nowhere else. */
   readonly givesUpData?: true;
   /** The budget also protects running pods that are not ready. */
@@ -83,6 +87,12 @@ function planEvictionsOfNodes(context: Context, nodes: readonly ObservedNode[]):
     return planEvictionsOfOnlyCopies(context, nodes);
   }
   const evictions = planEvictionsOfCopies(context, nodes);
+  const suspects = hasOneCopy ? [] : findSuspectMembers(context);
+  if (suspects.length > 0) {
+    const drained = findSpareDrainedNodes(context).filter((node) => suspects.includes(node));
+    const exempt = [...(evictions.exempt ?? []), ...drained];
+    return { maxUnavailable: 0, blockers: [], shards: [], exempt, suspects };
+  }
   const lacksHost = observed.nodes.some(({ pod }) => pod && pod.spec?.nodeName === undefined);
   const isStuck = lacksHost || findStalledNodes(context).length > 0;
   if (evictions.shards.length === 0 || !isStuck) return evictions;
@@ -93,7 +103,7 @@ function planEvictionsOfNodes(context: Context, nodes: readonly ObservedNode[]):
 /**
  * The first pod of a drained host may only be able to return to that host, so the others must not wait for it.
  * They must not wait for a stalled node either, because the drain can be its repair.
- * Only copies on hosts without a cordon count. Then all of these pods can go at the same moment.
+ * Only reachable copies on hosts without a cordon count. Then all of these pods can go at the same moment.
  */
 function findSpareDrainedNodes(context: Context): string[] {
   const { observed, resolved } = context;
@@ -101,11 +111,12 @@ function findSpareDrainedNodes(context: Context): string[] {
   if (drained.length === 0) return [];
   const copies = copiesOf(observed);
   const needed = neededCopies(observed, resolved.minInSyncReplicas);
+  const unsafe = new Set([...drained, ...findSuspectNodes(context)]);
   const holders = Array.from({ length: observed.shardCount }, (_, shard) => {
     const content = observed.shards.get(shard)?.content;
     if (content === undefined) return drained;
     const staying = content.assignment.filter(
-      (node) => copies(shard).inSync.has(node) && !drained.includes(node),
+      (node) => copies(shard).inSync.has(node) && !unsafe.has(node),
     );
     return staying.length >= needed ? [] : listHolders(content).map(({ node }) => node);
   }).flat();
@@ -242,7 +253,12 @@ export function judgeEvictable(context: Context): NewCondition {
     moving = [],
     exempt = [],
     givesUpData,
+    suspects,
   } = planEvictions(context);
+  if (suspects !== undefined) {
+    const text = `Copies on ${namesText(suspects)} are in sync, but the operator gets no answer from there and sees no renewal of the node Lease. Writes could stop if another pod ends, so Kubernetes evicts none`;
+    return newCondition('Evictable', 'NodesCutOff', text);
+  }
   if (moving.length > 0) {
     const text = `The data of ${namesText(moving)} moves to other nodes first, because there is one copy of each shard`;
     return newCondition('Evictable', 'MovingData', text + awaitedPodsText(context));

@@ -2,6 +2,7 @@ import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { expect } from 'chai';
 import { afterEach, beforeEach, describe, it } from 'mocha';
 import type { RDbClusterSpec } from '../rdbcluster.ts';
+import { FakeBudget } from '../testing/fake-budget.ts';
 import { World } from '../testing/world.ts';
 
 describe('a ready node that is cut off from everything', () => {
@@ -101,4 +102,63 @@ describe('a ready node that is cut off from everything', () => {
     await world.passMinutes(3);
     expect(world.reasonOf('Degraded')).to.equal('NoFault');
   });
+});
+
+describe('an unreachable node that still reaches its peers', () => {
+  let world: World;
+  beforeEach(async () => {
+    world = await World.start();
+  });
+  afterEach(() => world[Symbol.asyncDispose]());
+
+  /** The node stays in its in-sync sets and leads its shards, but changes no Lease. */
+  async function silenceNode(spec: Partial<RDbClusterSpec>): Promise<void> {
+    world.create(spec);
+    await world.passMinutes(0);
+    world.unanswering.add('demo-1');
+    world.kubernetes.trustsLease = ({ node }) => node !== 'demo-1';
+    await world.passMinutes(1);
+  }
+
+  const cordonHostOf = (pod: string) =>
+    world.kubernetes.cordonedHosts.add(
+      String(world.get(resourceTypes.Pod, pod).spec?.['nodeName']),
+    );
+
+  const listEvictable = (): string[] =>
+    ['demo-0', 'demo-1', 'demo-2'].filter((pod) => new FakeBudget(world.api).allowsEviction(pod));
+
+  it('stops a rollout, because it could not remove an ended pod from its in-sync sets', async () => {
+    await silenceNode({ replicationFactor: 3 });
+    world.restartOperator();
+    world.editSpec({ image: 'r-db:next' });
+    await world.passMinutes(2);
+    expect(world.eventReasons()).not.to.include('ReplacingNode');
+    world.unanswering.clear();
+    world.kubernetes.trustsLease = () => true;
+    await world.passMinutes(1);
+    expect(world.reasonOf('Ready')).to.equal('Ready');
+  });
+
+  it('lets a rollout replace a pod that is not ready', async () => {
+    await silenceNode({ replicationFactor: 3 });
+    world.kubernetes.breakPod('demo-2');
+    world.editSpec({ image: 'r-db:next' });
+    await world.passMinutes(1);
+    expect(world.eventReasons()).to.include('ReplacingNode');
+  });
+
+  for (const replicationFactor of [2, 3]) {
+    it(`only allows the drain of its own host, with ${replicationFactor} copies`, async () => {
+      await silenceNode({ replicationFactor });
+      cordonHostOf('demo-0');
+      await world.passMinutes(0);
+      expect(listEvictable()).to.deep.equal([]);
+      expect(world.condition('Evictable')).to.include({ status: 'False', reason: 'NodesCutOff' });
+      world.kubernetes.cordonedHosts.clear();
+      cordonHostOf('demo-1');
+      await world.passMinutes(0);
+      expect(listEvictable()).to.deep.equal(['demo-1']);
+    });
+  }
 });

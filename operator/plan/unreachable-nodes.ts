@@ -7,6 +7,7 @@ import { namesText } from '../condition-format.ts';
 import type { ObservedNode } from '../observe-cluster.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isReady } from './pod-health.ts';
+import { copiesOf } from './serving-copies.ts';
 
 /**
  * Returns since when the node has neither answered the operator nor renewed its Lease.
@@ -42,6 +43,19 @@ export function findSuspectNodes(context: Context): string[] {
   return context.observed.nodes
     .filter((node) => !hasSeenRenewal(context, node) && lacksAnswer(context, node))
     .map(({ name }) => name);
+}
+
+/**
+ * Returns the suspect nodes that share an in-sync set with a healthy node, which shows that they reach their peers.
+ * They can change neither a leader nor an in-sync set, so writes can stop if another pod ends.
+ */
+export function findSuspectMembers(context: Context): string[] {
+  const { observed } = context;
+  const suspects = new Set(findSuspectNodes(context));
+  const sets = [...observed.shards.keys()].map((shard) => copiesOf(observed)(shard).inSync);
+  return [...suspects].filter((node) =>
+    sets.some((inSync) => inSync.has(node) && !inSync.isSubsetOf(suspects)),
+  );
 }
 
 /** Returns undefined if no node is unreachable. */
