@@ -15,6 +15,7 @@ import { isEquivalent, nextAssignment } from '../plan/assignment-steps.ts';
 import { awayNodes, isFree, toPlanNodes, withAssignment } from '../plan/current-assignments.ts';
 import { isNodeNeeded } from '../plan/remaining-nodes.ts';
 import { type Copies, copiesOf } from '../plan/serving-copies.ts';
+import { findSuspectNodes } from '../plan/unreachable-nodes.ts';
 import { findLeadersOnLostHosts } from '../plan/unready-leaders.ts';
 import { wantedPlacement } from '../plan/wanted-placement.ts';
 import { fetchReplicasOf } from '../query-node.ts';
@@ -90,8 +91,8 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
   const onLostHosts = findLeadersOnLostHosts(context);
   const nodes = new Set(observed.nodes.map(({ name }) => name));
   const present = nodes.difference(awayNodes(context));
+  const suspects = new Set(findSuspectNodes(context));
   return [...observed.shards].flatMap(([number, shard]): AssignmentChange[] => {
-    const planned = plan[number] ?? [];
     const remembered = tools.history.lastKnownShard(cluster.metadata.uid, number)?.assignment;
     const content = shard.content ?? withAssignment(shard, remembered, toPlanNodes(observed));
     if (content === undefined) return [];
@@ -99,6 +100,11 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
     const { assignment: current } = content;
     const { leader = onLostHosts.get(number), inSync } = copiesOf(observed)(number);
     const copies = { leader, inSync };
+    // A leader hands over to the first node as soon as that is in sync.
+    const mustFollow = (node: string) => node !== leader && inSync.has(node) && suspects.has(node);
+    const planned = (plan[number] ?? []).toSorted(
+      (left, right) => Number(mustFollow(left)) - Number(mustFollow(right)),
+    );
     const assignment = mayChangeAssignment(shard, content, copies, present)
       ? nextAssignment({ current, planned, copies, nodes })
       : current;

@@ -5,6 +5,7 @@ import type { ShardLease } from '../observe-cluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { awayNodes, currentAssignments, toPlanNodes } from './current-assignments.ts';
 import { nodesOnCordonedHosts } from './evacuations.ts';
+import { findSuspectNodes } from './unreachable-nodes.ts';
 
 /** Allows only necessary moves. A caller that balances must check the age of the figures first. */
 export function plannerInput(context: Context): PlannerInput {
@@ -21,10 +22,15 @@ export function plannerInput(context: Context): PlannerInput {
     tools.history.lastKnownShard(cluster.metadata.uid, shard)?.assignment;
   const { minInSyncReplicas } = resolved;
   const shards = currentAssignments(observed, remembered, { nodes, minInSyncReplicas });
+  const suspects = new Set(findSuspectNodes(context));
   return {
     nodes,
     shards: shards.map((shard, index) => ({
       ...shard,
+      // The planner lets any follower that is in sync take over.
+      inSync: new Set(
+        [...shard.inSync].filter((one) => one === shard.leader || !suspects.has(one)),
+      ),
       bytes: figures?.shards?.get(index)?.bytes ?? figures?.estimatedBytes?.get(index) ?? 0,
       isPinned: isPinned(observed.shards.get(index), nowMs),
     })),

@@ -128,6 +128,12 @@ describe('an unreachable node that still reaches its peers', () => {
   const listEvictable = (): string[] =>
     ['demo-0', 'demo-1', 'demo-2'].filter((pod) => new FakeBudget(world.api).allowsEviction(pod));
 
+  const countPreferredShards = (node: string): number =>
+    world
+      .list(resourceTypes.Lease)
+      .filter(({ metadata }) => metadata.annotations?.['rdb.dev/assignment']?.startsWith(node))
+      .length;
+
   it('stops a rollout, because it could not remove an ended pod from its in-sync sets', async () => {
     await silenceNode({ replicationFactor: 3 });
     world.restartOperator();
@@ -161,4 +167,18 @@ describe('an unreachable node that still reaches its peers', () => {
       expect(listEvictable()).to.deep.equal(['demo-1']);
     });
   }
+
+  it('gets no leadership in a drain', async () => {
+    await silenceNode({ replicationFactor: 3 });
+    cordonHostOf('demo-0');
+    await world.passMinutes(1);
+    expect(['demo-1', 'demo-2'].map(countPreferredShards)).to.deep.equal([2, 4]);
+  });
+
+  it('gets no leadership in a scale-in', async () => {
+    await silenceNode({ replicationFactor: 2 });
+    world.editSpec({ nodes: 2 });
+    await world.passMinutes(1);
+    expect(['demo-0', 'demo-1'].map(countPreferredShards)).to.deep.equal([4, 2]);
+  });
 });
