@@ -130,7 +130,7 @@ function isClusterChanging(context: Context): boolean {
   const wanted = wantedNodes(cluster);
   const { running, waiting, problems, stalled } = wantedPlacement(context);
   const isStarting = nodes.length < wanted || nodes.some(({ pod }) => !isReady(pod));
-  const targets = [...running.map(({ to }) => to), ...listCopyTargets(observed)];
+  const targets = [...running.map(({ to }) => to), ...listCopyTargets(context)];
   const isMoving = targets.some((node) => !stalled.has(node));
   if (isStarting || isMoving || isReplacingPods(findings.replacement)) {
     return true;

@@ -4,26 +4,35 @@
  */
 import { namesText } from '../condition-format.ts';
 import { limits } from '../limits.ts';
-import type { Observed } from '../observe-cluster.ts';
 import { unitsRoundedUp } from '../quantity.ts';
 import { type Context, requestRecheck } from '../reconcile-context.ts';
 import { isReady } from './pod-health.ts';
-import { copiesOf } from './serving-copies.ts';
+import { copiesOf, ledShards } from './serving-copies.ts';
 import { findUnreachableNodes } from './unreachable-nodes.ts';
 
 /** Returns the name of the target for each copy that a ready node is receiving. `places`: how many nodes of each assignment count. */
 export function listCopyTargets(
-  observed: Observed,
-  places = observed.cluster.spec.replicationFactor,
+  context: Context,
+  places = context.cluster.spec.replicationFactor,
 ): string[] {
+  const { observed } = context;
+  const sending = findSendingShards(context);
   const ready = new Set(observed.nodes.filter(({ pod }) => isReady(pod)).map(({ name }) => name));
   const copies = copiesOf(observed);
   return [...observed.shards].flatMap(([shard, { content }]) => {
-    const { leader, inSync } = copies(shard);
-    if (leader === undefined || content === undefined) return [];
+    if (!sending.has(shard) || content === undefined) return [];
+    const { inSync } = copies(shard);
     const intended = content.assignment.slice(0, places);
     return intended.filter((node) => ready.has(node) && !inSync.has(node));
   });
+}
+
+/** Returns the shards whose leader can send copies. An unreachable one doesn't see its new assignment. */
+export function findSendingShards(context: Context): ReadonlySet<number> {
+  const unreachable = findUnreachableNodes(context);
+  const copies = copiesOf(context.observed);
+  const led = [...ledShards(context.observed)];
+  return new Set(led.filter((shard) => !unreachable.includes(copies(shard).leader ?? '')));
 }
 
 /** Returns the ready nodes that complete no copies. An unreachable node counts without a further wait. */
@@ -35,7 +44,7 @@ export function findStalledNodes(context: Context): string[] {
 function findOverdueNodes(context: Context): string[] {
   const { observed, cluster, tools, findings, nowMs } = context;
   // A repair moves a stalled node behind its replacement. It must not look healthy there.
-  const targets = new Set(listCopyTargets(observed, Number.POSITIVE_INFINITY));
+  const targets = new Set(listCopyTargets(context, Number.POSITIVE_INFINITY));
   return observed.nodes.flatMap(({ name, lease }) => {
     const subject = `${cluster.metadata.uid}/${name} is catching up`;
     const state = `${targets.has(name)} ${lease?.content?.member?.incarnation}`;

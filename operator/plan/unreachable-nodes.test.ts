@@ -181,4 +181,20 @@ describe('an unreachable node that still reaches its peers', () => {
     await world.passMinutes(1);
     expect(['demo-0', 'demo-1'].map(countPreferredShards)).to.deep.equal([4, 2]);
   });
+
+  it('does not make the healthy targets of its copies count as stalled', async () => {
+    await silenceNode({ replicationFactor: 1 });
+    cordonHostOf('demo-1');
+    await world.passMinutes(7);
+    expect(world.condition('Degraded')?.message).not.to.match(/demo-[02]/);
+  });
+
+  it('does not delay the drain of another host with copies that it never sends', async () => {
+    await silenceNode({ replicationFactor: 1, shards: 12 });
+    cordonHostOf('demo-1');
+    await world.passMinutes(1);
+    cordonHostOf('demo-0');
+    await world.passMinutes(1);
+    expect(listEvictable()).to.deep.equal(['demo-0']);
+  });
 });

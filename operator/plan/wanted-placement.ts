@@ -21,7 +21,7 @@ import { isReady } from './pod-health.ts';
 import { approvedMoves, proposeRebalance, withApprovedMoves } from './rebalance-proposal.ts';
 import { isNamed } from './remaining-nodes.ts';
 import { copiesOf, ledShards } from './serving-copies.ts';
-import { findStalledNodes, listCopyTargets } from './stalled-nodes.ts';
+import { findSendingShards, findStalledNodes, listCopyTargets } from './stalled-nodes.ts';
 
 export interface WantedPlacement extends MovePlan {
   /** Ready nodes that complete no copies, also those with a failing disk. */
@@ -74,14 +74,15 @@ function planWantedPlacement(context: Context): WantedPlacement {
   // Without a failing disk, a begun copy continues, because it may only be slow.
   const losesCopy = ({ shard, from = '', to }: PlannedMove) =>
     isAnyLeaving && failing.has(to) && copiesOf(observed)(shard).inSync.has(from);
+  const sending = findSendingShards(context);
   const moves = planImprovingMoves(chosen.input, {
     placement: chosen.placement,
     current: shards.map((_, shard) => observed.shards.get(shard)?.content?.assignment),
-    catchingUp: listCopyTargets(observed).filter((node) => !stalled.has(node)).length,
+    catchingUp: listCopyTargets(context).filter((node) => !stalled.has(node)).length,
     maxConcurrentMoves,
     balance: mode === 'Automatic',
     mustWait: (move) => awaitsReadyTarget(observed, move) || losesCopy(move),
-    hasLeader: (shard) => copiesOf(observed)(shard).leader !== undefined,
+    hasLeader: (shard) => sending.has(shard),
   });
   const { proposed } = moves;
   const rebalance = proposeRebalance(cluster, { approved, proposed, shards: input.shards });
