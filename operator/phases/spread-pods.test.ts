@@ -108,6 +108,21 @@ describe('pods that share a host', () => {
     expect(deleted.slice(2)).to.deep.equal(['demo-2', 'demo-0']);
   });
 
+  it('do not wait another day if an eviction fails once', async () => {
+    await drainLastHost();
+    world.kubernetes.fullHosts.add('host-2');
+    await settleOften(2, limits.podSpreadMs);
+    world.offsetMs += limits.podSpreadAgainMs;
+    world.api.setFault(({ subresource }) =>
+      subresource === 'eviction' ? { code: 429 } : undefined,
+    );
+    await world.reconcile();
+    world.api.setFault(() => undefined);
+    world.offsetMs += limits.evictionRetryMs;
+    await world.settle();
+    expect(deleted.slice(2)).to.deep.equal(['demo-2']);
+  });
+
   it('stay for good if volumes tie them to their host', async () => {
     await world[Symbol.asyncDispose]();
     const persistence = { mode: 'Log', volumeClaim: {}, whenDeleted: 'Retain' } as const;

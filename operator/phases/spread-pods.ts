@@ -44,7 +44,8 @@ export async function spreadPods(context: Context, view: View): Promise<void> {
   if (wasTried) return;
   // Each write of the mark causes a reconcile. So the next attempt must not be due at once.
   const lastMs = nowMs - limits.podSpreadMs + limits.evictionRetryMs;
-  await writeAttempts(context, { ...attempts, lastMs });
+  // Expired attempts must not return, because this time would make them count for another day.
+  await writeAttempts(context, { lastMs, hosts: crowded.bound });
 }
 
 /** Their attempts have succeeded, so these pods can move again after the next drain. */
