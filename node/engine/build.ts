@@ -118,7 +118,6 @@ async function buildModule(wide: boolean): Promise<void> {
   const output = engineFile(wide);
   const names = process.argv.includes('--names');
   if (!names && isCurrent(output)) return;
-  mkdirSync(dirname(output), { recursive: true });
   writeFileSync(output, await compileEngine({ names, wide }));
 }
 
@@ -131,6 +130,7 @@ async function buildFast(): Promise<void> {
 
 /** Compiles the second module in a process of its own, at the same time. */
 async function main(): Promise<void> {
+  mkdirSync(dirname(engineFile(false)), { recursive: true });
   if (process.argv.includes('--wide')) {
     await buildModule(true);
     return;
