@@ -10,7 +10,12 @@ import {
   type PatchOptions,
 } from '../kubernetes-client.ts';
 import { isNotFound, KubernetesError } from '../kubernetes-error.ts';
-import type { KubernetesObject, ObjectReference, Resource } from '../resources.ts';
+import {
+  type KubernetesObject,
+  type ObjectReference,
+  type Resource,
+  resourceTypes,
+} from '../resources.ts';
 import type { FakeApi, FakeRequest } from './fake-api.ts';
 import { jsonOf } from './fake-objects.ts';
 
@@ -76,6 +81,15 @@ export class FakeApiClient extends KubernetesClient {
   ): Promise<void> {
     const body = { preconditions: { uid, resourceVersion }, propagationPolicy };
     await this.#send('delete', resource, reference, body).catch(ignoreNotFound);
+  }
+
+  override async evict(
+    reference: ObjectReference,
+    { uid, resourceVersion }: Pick<DeleteOptions, 'uid' | 'resourceVersion'>,
+  ): Promise<void> {
+    const place = { ...reference, subresource: 'eviction' };
+    const body = { deleteOptions: { preconditions: { uid, resourceVersion } } };
+    await this.#send('create', resourceTypes.Pod, place, body);
   }
 
   async #send(
