@@ -119,7 +119,7 @@ function canStay(
   { authority, former, request, nowMs }: Judgement,
 ): boolean {
   const certificate = parseCertificate(pair);
-  if (certificate === undefined || !request.hosts.every((host) => covers(certificate, host))) {
+  if (certificate === undefined || !request.hosts.every((host) => coversHost(certificate, host))) {
     return false;
   }
   const isFrom = (issuer: X509Certificate) => certificate.verify(issuer.publicKey);
@@ -129,7 +129,8 @@ function canStay(
   return former.some(isFrom) && isValid(certificate, nowMs + limits.formerRenewBeforeMs, nowMs);
 }
 
-function covers(certificate: X509Certificate, host: string): boolean {
+/** Whether clients accept the certificate for this name or IP address. */
+export function coversHost(certificate: X509Certificate, host: string): boolean {
   // OpenSSL matches no name with some wildcards, such as `*.internal`. A new certificate would not help.
   if (certificate.subjectAltName?.split(', ').includes(`DNS:${host}`)) return true;
   const found =

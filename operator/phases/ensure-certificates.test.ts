@@ -123,6 +123,44 @@ describe('the managed certificates of a cluster', () => {
     expect(certificate().checkHost('redis.example.com')).to.equal('redis.example.com');
   });
 
+  it('keep the address of a cordoned host until that host is gone, because clients can still use it', async () => {
+    const announced = () => world.cluster.status?.externalAddress?.split(':')[0] ?? '';
+    world.editSpec({ service: { ...defaultSpec.service, type: 'NodePort' } });
+    await world.settle();
+    world.edit(resourceTypes.Service, 'demo-external', ({ spec, ...object }) => {
+      const [port] = (spec?.['ports'] ?? []) as unknown as object[];
+      return { ...object, spec: { ...spec, ports: [{ ...port, nodePort: 30_379 }] } };
+    });
+    await world.settle();
+    const first = announced();
+    const host = world.kubernetes.listHosts().find(({ address }) => address === first)?.name ?? '';
+    world.kubernetes.cordonedHosts.add(host);
+    await world.settle();
+    expect(announced()).not.to.equal(first);
+    world.offsetMs += 61 * dayMs;
+    await world.settle();
+    for (const ip of [first, announced()]) expect(certificate().checkIP(ip)).to.equal(ip);
+    world.api.objects.delete(resourceTypes.Pod, world.get(resourceTypes.Pod, 'demo-0') as never);
+    world.kubernetes.zones.delete(host);
+    await world.settle();
+    world.offsetMs += 61 * dayMs;
+    await world.settle();
+    expect(certificate().checkIP(first)).to.equal(undefined);
+  });
+
+  it('keep the address of the load balancer when it gets a name', async () => {
+    const service = { ...defaultSpec.service, type: 'LoadBalancer' } as const;
+    world.editSpec({ service });
+    await world.settle();
+    const status = { loadBalancer: { ingress: [{ ip: '192.0.2.7' }] } };
+    world.edit(resourceTypes.Service, 'demo-external', (one) => ({ ...one, status }), 'status');
+    await world.settle();
+    world.editSpec({ service: { ...service, externalHost: 'redis.example.com' } });
+    await world.settle();
+    expect(certificate().checkHost('redis.example.com')).to.equal('redis.example.com');
+    expect(certificate().checkIP('192.0.2.7')).to.equal('192.0.2.7');
+  });
+
   it('stay valid and unchanged if the addresses of the nodes do not fit, and report that', async () => {
     const nodes = new Map(
       Array.from({ length: 500 }, (_, ordinal) => {
@@ -139,6 +177,7 @@ describe('the managed certificates of a cluster', () => {
       const findings = newFindings();
       const context = {
         cluster,
+        observed: { cluster, externalServices: new Map() },
         findings,
         tools: world.tools,
         nowMs: world.nowMs(),

@@ -5,6 +5,7 @@
 import { resourceTypes } from '@r-db/kubernetes/resources.ts';
 import { applyObject, checkOwnership, tryWrite } from '../apply-object.ts';
 import {
+  coversHost,
   type KnownCertificates,
   type ManagedCertificates,
   parseCertificate,
@@ -14,6 +15,7 @@ import { type KubernetesObject, keyOf } from '../kubernetes-objects.ts';
 import { limits } from '../limits.ts';
 import type { View } from '../object-api.ts';
 import { objectNames } from '../object-names.ts';
+import { listExternalHosts } from '../plan/external-addresses.ts';
 import type { Context } from '../reconcile-context.ts';
 import {
   buildAuthorityConfigMap,
@@ -38,7 +40,7 @@ export async function ensureCertificates(context: Context, view: View): Promise<
     trusted: readCertificateSecret(secrets.server)?.trusted ?? '',
   };
   const wanted = {
-    ...{ cluster: name, namespace, hosts: chooseHosts(context) },
+    ...{ cluster: name, namespace, hosts: chooseHosts(context, known) },
     needsClient: tls.clientCertificates !== 'None',
   };
   const certificates = await renewCertificates(known, wanted, nowMs);
@@ -51,20 +53,29 @@ export async function ensureCertificates(context: Context, view: View): Promise<
 }
 
 /** Omits the hosts that don't fit. Nodes would refuse a longer certificate, and each reconcile would replace it. */
-function chooseHosts({ cluster, resolved, findings }: Context): string[] {
-  const hosts = certificateHosts(cluster, resolved.externalAddresses);
+function chooseHosts(context: Context, known: KnownCertificates): string[] {
+  const { cluster, resolved, findings } = context;
+  const needed = certificateHosts(cluster, resolved.externalAddresses);
+  const earlier = new Set(findEarlierHosts(context, known)).difference(new Set(needed));
   let bytes = 0;
-  const fitting = hosts.filter((host) => {
+  const fitting = [...needed, ...earlier].filter((host) => {
     // The tag and the length of a name take up to three bytes.
     bytes += host.length + 3;
     return bytes <= limits.certificateHostsBytesMax;
   });
-  if (fitting.length < hosts.length) {
+  if (fitting.length < needed.length) {
     findings.certificateProblem =
-      `Secret ${objectNames(cluster.metadata.name).serverSecret} lacks the addresses of ${hosts.length - fitting.length} nodes, ` +
+      `Secret ${objectNames(cluster.metadata.name).serverSecret} lacks the addresses of ${needed.length - fitting.length} nodes, ` +
       'because its certificate would be too long: use fewer nodes, or turn off service.perNode';
   }
   return fitting;
+}
+
+/** Returns the external hosts of the current certificate that still lead to the cluster. Clients can have them in their settings. */
+function findEarlierHosts({ observed, hosts }: Context, { server }: KnownCertificates): string[] {
+  const external = listExternalHosts(observed, hosts);
+  const certificate = external.length === 0 ? undefined : parseCertificate(server);
+  return certificate === undefined ? [] : external.filter((host) => coversHost(certificate, host));
 }
 
 /** Returns undefined if one of them is unreadable or foreign. The operator may not watch Secrets. */

@@ -39,6 +39,18 @@ export function findExternalAddresses(
   return { cluster: { ...common, host: service.externalHost ?? common.host }, nodes: own };
 }
 
+/** Returns all names and IP addresses that lead to an external Service, also those that clients don't get now. */
+export function listExternalHosts(observed: Observed, hosts: ReadonlyMap<string, Host>): string[] {
+  const { cluster, externalServices, nodes } = observed;
+  if (cluster.spec.service.type !== 'NodePort') {
+    return [...externalServices.values()].flatMap((one) => balancerAddress(one)?.host ?? []);
+  }
+  return [
+    ...[...hosts.values()].flatMap(({ address }) => address ?? []),
+    ...nodes.flatMap(({ pod }) => hostAddress(pod, hosts) ?? []),
+  ];
+}
+
 /**
  * Chooses the Kubernetes node whose address clients get. Keeps the current one as long as it works, so
  * that clients don't reconnect. Avoids cordoned hosts, because they will probably be shut down.
