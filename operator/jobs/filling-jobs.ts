@@ -6,7 +6,7 @@ import { objectNames } from '../object-names.ts';
 import type { RDbCluster } from '../rdbcluster.ts';
 import type { Context } from '../reconcile-context.ts';
 import { importJobSuffix } from './import-job.ts';
-import { endPodAdvice, isRunning, jobNameOf } from './job-state.ts';
+import { isRunning, jobNameOf } from './job-state.ts';
 
 /** True while a restore or an import runs. Its Job can fail if a pod ends. */
 export async function isBeingFilled({ cluster }: Context, view: View): Promise<boolean> {
@@ -44,8 +44,9 @@ export async function findAwaitedPod(cluster: RDbCluster, view: View): Promise<s
   return pod?.metadata.name;
 }
 
+/** After `--force`, the pod can still run on a host that is only cut off. */
 export function describeWriterPod(name: string): string {
-  return `Pod ${name} of an earlier Job can still write into the cluster. ${endPodAdvice}`;
+  return `Pod ${name} of an earlier Job can still write into the cluster. Delete it, but use --force only if its host is off`;
 }
 
 /** Returns the pods of restores and imports that have not ended. */

@@ -65,9 +65,6 @@ export function jobNameOf(pod: Pod): string | undefined {
   return owner.kind === 'Job' ? owner.name : undefined;
 }
 
-/** The advice for a pod that can still write. After `--force`, it can still run on a host that is only cut off. */
-export const endPodAdvice = 'Delete it, but use --force only if its host is off';
-
 /** Times are texts here, because the objects are plain JSON. */
 interface Texts {
   readonly startTime?: string;

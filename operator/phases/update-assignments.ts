@@ -100,7 +100,7 @@ export function planAssignmentChanges(context: Context): AssignmentChange[] {
     const { assignment: current } = content;
     const { leader = onLostHosts.get(number), inSync } = copiesOf(observed)(number);
     const copies = { leader, inSync };
-    // A leader hands over to the first node as soon as that is in sync.
+    // Suspect followers come last, because a leader hands over to the first node of the assignment.
     const mustFollow = (node: string) => node !== leader && inSync.has(node) && suspects.has(node);
     const planned = (plan[number] ?? []).toSorted(
       (left, right) => Number(mustFollow(left)) - Number(mustFollow(right)),

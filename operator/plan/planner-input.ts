@@ -27,7 +27,7 @@ export function plannerInput(context: Context): PlannerInput {
     nodes,
     shards: shards.map((shard, index) => ({
       ...shard,
-      // The planner lets any follower that is in sync take over.
+      // A suspect follower must not become the leader, but the planner would choose any copy in sync.
       inSync: new Set(
         [...shard.inSync].filter((one) => one === shard.leader || !suspects.has(one)),
       ),

@@ -1,6 +1,10 @@
 /**
- * Finds nodes whose pods are ready, although they are cut off from everything but their kubelet.
- * Such a node can't know whether others serve, so its probe still succeeds.
+ * Finds ready nodes that are cut off from the operator and from the API server. Their probes still succeed.
+ * They may or may not reach their peers. `cut-off-nodes.ts` finds those that still answer the operator.
+ *
+ * - A *suspect* node has not answered, and the operator has seen no recent renewal of its Lease.
+ *   It only causes precautions, so a restarted operator can suspect it at once.
+ * - An *unreachable* node has been like this for the duration of that Lease. It is reported and replaced.
  */
 import { nodeLeaseDurationSeconds } from '@r-db/proto/leases.ts';
 import { namesText } from '../condition-format.ts';
@@ -35,11 +39,9 @@ export function findUnreachableNodes(context: Context): string[] {
     .map(({ name }) => name);
 }
 
-/**
- * Returns the unreachable nodes, and those that can turn out so because the operator has seen no sign of life.
- * A restarted operator must not rely on such a node during the minute that it needs to be sure.
- */
+/** Returns their names, in the order of the ordinals. They include the unreachable nodes. */
 export function findSuspectNodes(context: Context): string[] {
+  // `hasSeenRenewal` comes first, because it must also record the Leases of nodes that answer.
   return context.observed.nodes
     .filter((node) => !hasSeenRenewal(context, node) && lacksAnswer(context, node))
     .map(({ name }) => name);
@@ -68,12 +70,12 @@ export function unreachableText(context: Context): string | undefined {
   );
 }
 
-/** If no node answers, the operator itself is probably cut off. */
+/** False if no node answers, because the operator itself is then probably cut off. */
 function lacksAnswer({ figures }: Context, { name, pod }: ObservedNode): boolean {
   return isReady(pod) && Boolean(figures?.nodes.size) && !figures?.nodes.has(name);
 }
 
-/** True if the Lease has changed within its duration. Call this for nodes that answer, too. */
+/** True if this operator has seen the Lease change within its duration. */
 function hasSeenRenewal(
   { cluster, tools: { history }, nowMs }: Context,
   { name, lease }: ObservedNode,
